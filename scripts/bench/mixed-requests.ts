@@ -1,6 +1,6 @@
 /* An ordinary application's requests. `etcd-load/mixed.go` makes the same ones to etcd. */
 import type * as Library from "@quorate/client/lib";
-import { Latencies } from "../../packages/cli/src/bench/load.ts";
+import { Latencies } from "../../packages/cli/src/bench/load-generator.ts";
 import type { MixedLatencies, Quantiles } from "./system.ts";
 import { keyOf, PREFIX, WATCHED_PER_SECOND, type Workload } from "./workloads.ts";
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { Latencies } from "../../packages/cli/src/bench/load.ts";
+import { Latencies } from "../../packages/cli/src/bench/load-generator.ts";
 import type { BenchConnection } from "./quorate-operations.ts";
 import { Operations } from "./quorate-operations.ts";
 import type { LoadFigures } from "./system.ts";

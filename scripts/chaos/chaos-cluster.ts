@@ -2,7 +2,7 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MembersChange, NodeStatus } from "@quorate/wire";
-import { DaemonCluster, isSettled } from "@quorate/testkit/daemon-cluster";
+import { DaemonCluster, isMembershipSettled } from "@quorate/testkit/daemon-cluster";
 import type { DaemonExit } from "@quorate/testkit/daemon";
 import { ChaosNode } from "./chaos-node.ts";
 import type { ChaosNetwork } from "./network.ts";
@@ -181,7 +181,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   /** Shuts a node down cleanly. */
   async stop(node: ChaosNode): Promise<void> {
     const timeout = pause(DEADLINE_MS, "late", { ref: false });
-    const end = await Promise.race([node.end("SIGTERM"), timeout]);
+    const end = await Promise.race([node.terminate("SIGTERM"), timeout]);
     if (end !== 0 && end !== null) {
       throw new ChaosProblem(`${node.id} was asked to stop, and ended with ${end}`);
     }
@@ -209,7 +209,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     let retryAtMs = 0;
     return eventually(`to ${change.kind} ${change.id}`, async () => {
       const leader = await this.leaderNow();
-      if (leader !== null && isSettled(leader) && isDone(votersOf(leader))) return leader;
+      if (leader !== null && isMembershipSettled(leader) && isDone(votersOf(leader))) return leader;
       if (performance.now() < retryAtMs) return null;
       // The next status shows whether a failed request took effect.
       await this.client

@@ -119,7 +119,7 @@ export class LimitedCluster {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.nodes.map(({ daemon }) => daemon.end()));
+    await Promise.all(this.nodes.map(({ daemon }) => daemon.terminate()));
     await this.#admin?.close();
   }
 }

@@ -83,7 +83,7 @@ export async function measureSizing(
     throw error;
   } finally {
     clearInterval(sampler);
-    await Promise.all(nodes.map((node) => node.end()));
+    await Promise.all(nodes.map((node) => node.terminate()));
     for (const limit of limits) limit.remove();
     remove();
     removeExitHook();
@@ -136,7 +136,7 @@ async function restart(
 ): Promise<Pick<SizingResult, "restartedBytes" | "restartMs" | "restartCpuMs">> {
   const [tookMs, cpuMs]: [number[], number[]] = [[], []];
   while (tookMs.length < 3) {
-    await node.end();
+    await node.terminate();
     const beganMs = performance.now();
     node.launch();
     await waitForStatus(node, isCaughtUp);

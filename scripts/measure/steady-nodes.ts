@@ -51,7 +51,7 @@ export class SteadyNodes {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.client.close();
-    await Promise.all(this.#nodes.map((node) => node.end()));
+    await Promise.all(this.#nodes.map((node) => node.terminate()));
     this.#removeFolder();
     this.#removeExitHook();
   }

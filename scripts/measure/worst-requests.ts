@@ -12,7 +12,7 @@ import { encodeCommand } from "../../packages/node/src/kv/commands/command-codec
 import type { KvCommand } from "../../packages/node/src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../packages/node/src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../packages/node/src/kv/kv-state-machine.ts";
-import { TURN_WORK } from "../../packages/node/src/ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../packages/node/src/ports/work.ts";
 
 const NO_BYTES = new Uint8Array(0);
 const ALL: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -103,7 +103,10 @@ class Store {
     const entry = { index: ++this.#index, term: 1, kind: "command", data } as const;
     const outcome = { kind: "", longestMs: 0, totalMs: 0 };
     const turn = (): void => {
-      for (const end = machine.work + TURN_WORK; machine.work < end && outcome.kind === "";) {
+      for (
+        const end = machine.work + WORK_BUDGET_PER_TURN;
+        machine.work < end && outcome.kind === "";
+      ) {
         if (!machine.prepare(entry)) outcome.kind = machine.apply(entry).kind;
       }
     };
@@ -124,7 +127,7 @@ class Store {
   measure(name: string, action: KvCommand | (() => unknown), clusterTimeMs = 0): void {
     const work =
       typeof action !== "function" && action.kind === "txn"
-        ? this.machine.workEstimate(TURN_WORK).ofTransaction(action.transaction, null)
+        ? this.machine.workEstimate(WORK_BUDGET_PER_TURN).ofTransaction(action.transaction, null)
         : null;
     const { kind, longestMs, totalMs } =
       typeof action === "function"

@@ -15,8 +15,11 @@ export async function commandProgram(): Promise<Command> {
     stderr: nullOutput,
     environment: {},
     commandPrefix: "quorate",
-    script: "quorate",
-    interrupts: { claim: () => new AbortController().signal, removeHandlers: () => undefined },
+    scriptPath: "quorate",
+    interrupts: {
+      enableGracefulStop: () => new AbortController().signal,
+      removeHandlers: () => undefined,
+    },
   };
   await runCommandLine(["--version"], context, async (line) => {
     await addAllCommands(line);

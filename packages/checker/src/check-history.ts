@@ -2,7 +2,7 @@ import type { CompiledHistory, Partition } from "./model/compiled-history.ts";
 import { compileHistory } from "./model/compile-history.ts";
 import { describeOperation } from "./report/describe-operation.ts";
 import type { History } from "./format/operation.ts";
-import { smallestWindow } from "./search/smallest-window.ts";
+import { smallestViolatingWindow } from "./search/smallest-window.ts";
 import { checkPositionOrder, checkRevisionOrder } from "./checks/time-order.ts";
 import type {
   CheckOptions,
@@ -13,14 +13,18 @@ import type {
   Violation,
 } from "./format/verdict.ts";
 import { createViolation, windowViolation } from "./checks/violations.ts";
-import { findNonEmptyStart, findPhantom, voidVerdictIfUnusable } from "./checks/void-history.ts";
+import {
+  findNonEmptyStart,
+  findPhantomRead,
+  voidVerdictIfUnusable,
+} from "./checks/void-history.ts";
 import { findWatchViolation } from "./checks/watch-streams.ts";
-import { checkWitness, logPosition, revisionPosition } from "./checks/witness.ts";
+import { replayRecordedOrder, logPosition, revisionPosition } from "./checks/witness.ts";
 import { checkZones } from "./checks/zones.ts";
 import { JustInTimeSearch } from "./search/just-in-time.ts";
 import { MEMO_SLOTS_MAX } from "./search/memo.ts";
 import { OrderSearch, type SearchOutcome } from "./search/order-search.ts";
-import { partitionProblem, type PlacementProblem } from "./search/placement-problem.ts";
+import { problemForPartition, type PlacementProblem } from "./search/placement-problem.ts";
 
 /**
  * The checking methods (tiers), cheapest first. `witness` replays the recorded order, `zones`
@@ -31,7 +35,7 @@ const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "wat
 const KEYS_REPORTED_MAX = 100;
 
 /** A slice is the number of steps for which a search runs before the next search has its turn. */
-const FIRST_SLICE_STEPS = 10_000;
+const BASE_SLICE_STEPS = 10_000;
 const SLICE_STEPS_MAX = 4_000_000;
 const MEMO_SLOTS_MIN: number = 2 ** 18;
 
@@ -48,14 +52,14 @@ export function checkHistory(history: History, options: CheckOptions = {}): Verd
   const usePositions = options.usePositions ?? true;
   const unusableHistoryVerdict = voidVerdictIfUnusable(compiled, usePositions);
   if (unusableHistoryVerdict !== null) return unusableHistoryVerdict;
-  return new Check(history, compiled, options).run(usePositions);
+  return new HistoryCheck(history, compiled, options).run(usePositions);
 }
 
-class Check {
+class HistoryCheck {
   readonly #history: History;
   readonly #compiled: CompiledHistory;
   readonly #budget: CheckBudget;
-  readonly #decidedBy: Partial<Record<Tier, number>> = {};
+  readonly #decidedCountByTier: Partial<Record<Tier, number>> = {};
   /**
    * Records where the replay of the recorded order failed, for each partition. A partition is a
    * group of keys that is checked together. The map's key is the ID of the partition's first
@@ -72,11 +76,11 @@ class Check {
   run(usePositions: boolean): Verdict {
     const compiled = this.#compiled;
     for (const partition of compiled.partitions) {
-      const phantom = this.#findPhantom(partition);
-      if (phantom !== null) return phantom;
+      const phantomReadVerdict = this.#checkPhantomReads(partition);
+      if (phantomReadVerdict !== null) return phantomReadVerdict;
     }
-    const misordered = usePositions ? checkPositionOrder(compiled) : null;
-    if (misordered !== null) return misordered;
+    const positionOrderViolation = usePositions ? checkPositionOrder(compiled) : null;
+    if (positionOrderViolation !== null) return positionOrderViolation;
     const undecided: Partition[] = [];
     for (const partition of compiled.partitions) {
       const verdict = this.#decideCheaply(partition, usePositions);
@@ -88,30 +92,30 @@ class Check {
     const violation = checkRevisionOrder(compiled) ?? this.#checkWatches();
     if (violation !== null) return violation;
     if (searchResult.undecided.length > 0) {
-      return this.#unknown(searchResult.why, searchResult.undecided);
+      return this.#unknownVerdict(searchResult.why, searchResult.undecided);
     }
     for (const tier of TIERS) this.#addDecidedCount(tier, searchResult.decidedBy[tier] ?? 0);
-    return this.#linearizable();
+    return this.#linearizableVerdict();
   }
 
   #addDecidedCount(tier: Tier, partitions: number): void {
     if (partitions === 0) return;
-    this.#decidedBy[tier] = (this.#decidedBy[tier] ?? 0) + partitions;
+    this.#decidedCountByTier[tier] = (this.#decidedCountByTier[tier] ?? 0) + partitions;
   }
 
   /**
    * Returns a verdict if the partition has a phantom read (a read of a value that was never
    * written), and otherwise null.
    */
-  #findPhantom(partition: Partition): Verdict | null {
+  #checkPhantomReads(partition: Partition): Verdict | null {
     const compiled = this.#compiled;
-    const phantom = findPhantom(compiled, partition);
-    if (phantom === -1) return null;
-    const nonEmptyStartVerdict = findNonEmptyStart(compiled, partition, phantom);
+    const phantomOpId = findPhantomRead(compiled, partition);
+    if (phantomOpId === -1) return null;
+    const nonEmptyStartVerdict = findNonEmptyStart(compiled, partition, phantomOpId);
     if (nonEmptyStartVerdict !== null) return nonEmptyStartVerdict;
     const window = {
-      opIds: [phantom],
-      culprit: phantom,
+      opIds: [phantomOpId],
+      culprit: phantomOpId,
       longestOrder: [],
       isInitialStateUnknown: false,
     };
@@ -130,18 +134,19 @@ class Check {
     for (const positionOf of [logPosition(table), revisionPosition(table)].slice(
       usePositions ? 0 : 1,
     )) {
-      const witness = checkWitness(compiled, partition, positionOf);
-      if (witness.kind === "order") return this.#recordDecision("witness");
-      if (witness.kind === "none" && suspect === -1) suspect = witness.suspect;
+      const replayResult = replayRecordedOrder(compiled, partition, positionOf);
+      if (replayResult.kind === "order") return this.#recordDecision("witness");
+      if (replayResult.kind === "none" && suspect === -1) suspect = replayResult.suspect;
     }
     const zones = checkZones(compiled, partition);
     if (zones.kind === "order") return this.#recordDecision("zones");
     if (zones.kind === "none") {
-      const window = smallestWindow(compiled, partition, { opIds: zones.opIds });
+      const window = smallestViolatingWindow(compiled, partition, { opIds: zones.opIds });
       if (window !== null) return windowViolation(compiled, partition, window, "zones");
     }
     if (suspect !== -1) this.#replayFailureOps.set(partition.firstOpId, suspect);
-    const window = suspect === -1 ? null : smallestWindow(compiled, partition, { suspect });
+    const window =
+      suspect === -1 ? null : smallestViolatingWindow(compiled, partition, { suspect });
     return window === null ? null : windowViolation(compiled, partition, window, "witness");
   }
 
@@ -155,7 +160,7 @@ class Check {
     if (this.#compiled.counts.watches === 0) return null;
     const fault = findWatchViolation(this.#history);
     if (fault === null) {
-      this.#decidedBy.watch = this.#compiled.counts.watches;
+      this.#decidedCountByTier.watch = this.#compiled.counts.watches;
       return null;
     }
     const { problem, explanation, keys, operations } = fault;
@@ -165,8 +170,8 @@ class Check {
     return { ...violation, keys, window: operations, culprit };
   }
 
-  #linearizable(): Verdict {
-    const decidedBy = this.#decidedBy;
+  #linearizableVerdict(): Verdict {
+    const decidedBy = this.#decidedCountByTier;
     const tier = TIERS.findLast((one) => one !== "watch" && (decidedBy[one] ?? 0) > 0);
     return {
       kind: "linearizable",
@@ -177,7 +182,7 @@ class Check {
     };
   }
 
-  #unknown(why: UnknownWhy, undecided: readonly Partition[]): Unknown {
+  #unknownVerdict(why: UnknownWhy, undecided: readonly Partition[]): Unknown {
     const { keys, counts } = this.#compiled;
     const undecidedKeys = undecided.flatMap(({ firstKeyIndex, endKeyIndex }) =>
       keys.slice(firstKeyIndex, endKeyIndex),
@@ -192,14 +197,14 @@ class Check {
     return {
       kind: "unknown",
       why,
-      explanation: `${groups} are undecided: ${reasons[why]}.${this.#describeSuspect(undecided)}`,
+      explanation: `${groups} are undecided: ${reasons[why]}.${this.#describeReplayFailure(undecided)}`,
       keys: undecidedKeys.slice(0, KEYS_REPORTED_MAX),
       counts,
     };
   }
 
   /** Names the operation at which the recorded order failed, as a hint for an `unknown` verdict. */
-  #describeSuspect(undecided: readonly Partition[]): string {
+  #describeReplayFailure(undecided: readonly Partition[]): string {
     const { operations, table } = this.#compiled;
     for (const { firstOpId } of undecided) {
       const suspect = this.#replayFailureOps.get(firstOpId);
@@ -236,23 +241,23 @@ function searchRoundRobin(
   let active = partitions.map((partition) => new PartitionSearch(compiled, partition, slots));
   const decidedBy: Partial<Record<Tier, number>> = {};
   const stuck: PartitionSearch[] = [];
-  let slice = FIRST_SLICE_STEPS;
+  let sliceSteps = BASE_SLICE_STEPS;
   while (active.length > 0 && budget.reachedLimit() === null) {
-    const next: PartitionSearch[] = [];
+    const stillActive: PartitionSearch[] = [];
     for (const search of active) {
       const isExhausted = budget.reachedLimit() !== null;
-      const tier = isExhausted ? null : search.advance(slice, budget);
+      const tier = isExhausted ? null : search.advance(sliceSteps, budget);
       if (search.violation !== null) {
         return { violation: search.violation, decidedBy, undecided: [], why: "steps" };
       }
       if (tier !== null) {
         decidedBy[tier] = (decidedBy[tier] ?? 0) + 1;
         budget.recordDecision();
-      } else if (search.stopReason === null) next.push(search);
+      } else if (search.stopReason === null) stillActive.push(search);
       else stuck.push(search);
     }
-    active = next;
-    slice = Math.min(SLICE_STEPS_MAX, slice * 2);
+    active = stillActive;
+    sliceSteps = Math.min(SLICE_STEPS_MAX, sliceSteps * 2);
   }
   const undecided = [...stuck, ...active].map(({ partition }) => partition);
   const why = active.length > 0 ? budget.reachedLimit() : stuck[0]?.stopReason;
@@ -266,7 +271,13 @@ function searchRoundRobin(
  */
 function memoSlots(partitions: number): number {
   let slots = MEMO_SLOTS_MAX;
-  for (let share = partitions; share > 2 && slots > MEMO_SLOTS_MIN; share /= 2) slots /= 2;
+  for (
+    let fullMemoEquivalents = partitions;
+    fullMemoEquivalents > 2 && slots > MEMO_SLOTS_MIN;
+    fullMemoEquivalents /= 2
+  ) {
+    slots /= 2;
+  }
   return slots;
 }
 
@@ -289,10 +300,10 @@ class PartitionSearch {
   }
 
   /** Continues the searches. Returns the tier that found an order, or null. */
-  advance(slice: number, budget: CheckBudget): Tier | null {
+  advance(sliceSteps: number, budget: CheckBudget): Tier | null {
     if (this.#isWithinMemoryLimit.search) {
       this.#depthFirst ??= new OrderSearch(this.#problem, { memo: this.#memoSlots });
-      const outcome = this.#run(this.#depthFirst, slice, budget);
+      const outcome = this.#run(this.#depthFirst, sliceSteps, budget);
       if (outcome === "order") return "search";
       this.#handleOutcome(outcome, this.#depthFirst, "search");
     }
@@ -302,7 +313,7 @@ class PartitionSearch {
       this.stopReason === null
     ) {
       this.#justInTime ??= new JustInTimeSearch(this.#problem);
-      const outcome = this.#run(this.#justInTime, slice, budget);
+      const outcome = this.#run(this.#justInTime, sliceSteps, budget);
       if (outcome === "order") return "justInTime";
       this.#handleOutcome(outcome, this.#justInTime, "justInTime");
     }
@@ -326,14 +337,18 @@ class PartitionSearch {
 
   get #problem(): PlacementProblem {
     const existingProblem = this.#depthFirst?.problem ?? this.#justInTime?.problem;
-    return existingProblem ?? partitionProblem(this.#compiled, this.partition);
+    return existingProblem ?? problemForPartition(this.#compiled, this.partition);
   }
 
-  #run(search: OrderSearch | JustInTimeSearch, slice: number, budget: CheckBudget): SearchOutcome {
+  #run(
+    search: OrderSearch | JustInTimeSearch,
+    sliceSteps: number,
+    budget: CheckBudget,
+  ): SearchOutcome {
     // Run in short slices, to check the time limit often enough.
-    for (let stepsLeft = slice; stepsLeft > 0; stepsLeft -= FIRST_SLICE_STEPS) {
+    for (let stepsLeft = sliceSteps; stepsLeft > 0; stepsLeft -= BASE_SLICE_STEPS) {
       const before = search.steps;
-      const outcome = search.run(budget.capSteps(Math.min(stepsLeft, FIRST_SLICE_STEPS)));
+      const outcome = search.run(budget.capSteps(Math.min(stepsLeft, BASE_SLICE_STEPS)));
       budget.spend(search.steps - before);
       if (outcome !== "more" || budget.reachedLimit() !== null) return outcome;
     }
@@ -349,7 +364,7 @@ class PartitionSearch {
     const { events, opIds } = search.problem;
     const stuckOpIndex = ~(events[search.furthestEvent] ?? -1);
     const validUntil = table.endTime[opIds[stuckOpIndex] ?? 0] ?? -Infinity;
-    const window = smallestWindow(this.#compiled, this.partition, { validUntil });
+    const window = smallestViolatingWindow(this.#compiled, this.partition, { validUntil });
     if (window === null) this.stopReason = "unconfirmed";
     else this.violation = windowViolation(this.#compiled, this.partition, window, tier);
   }
@@ -361,12 +376,12 @@ class CheckBudget {
   readonly #options: CheckOptions;
   readonly #now: () => number;
   readonly #startMs: number;
-  readonly #partitions: number;
-  #decided = 0;
+  readonly #partitionCount: number;
+  #decidedCount = 0;
 
   constructor(options: CheckOptions, partitions: number) {
     this.#options = options;
-    this.#partitions = partitions;
+    this.#partitionCount = partitions;
     this.#now = options.now ?? ((): number => performance.now());
     this.#startMs = options.budgetMs === undefined ? 0 : this.#now();
   }
@@ -390,10 +405,10 @@ class CheckBudget {
   }
 
   recordDecision(): void {
-    this.#decided++;
+    this.#decidedCount++;
     this.#options.onProgress?.({
-      partitions: this.#partitions,
-      decided: this.#decided,
+      partitions: this.#partitionCount,
+      decided: this.#decidedCount,
       steps: this.steps,
     });
   }

@@ -7,8 +7,8 @@ import type { CompiledHistory, Partition } from "../src/model/compiled-history.t
 import { compileHistory } from "../src/model/compile-history.ts";
 import { JustInTimeSearch } from "../src/search/just-in-time.ts";
 import { OrderSearch } from "../src/search/order-search.ts";
-import { partitionProblem } from "../src/search/placement-problem.ts";
-import { checkWitness, logPosition, revisionPosition } from "../src/checks/witness.ts";
+import { problemForPartition } from "../src/search/placement-problem.ts";
+import { replayRecordedOrder, logPosition, revisionPosition } from "../src/checks/witness.ts";
 import { checkZones } from "../src/checks/zones.ts";
 import { HistoryGenerator, createRandom, corruptHistory } from "./made-histories.ts";
 import type { GeneratorOptions } from "./made-histories.ts";
@@ -39,7 +39,7 @@ function randomOptions(random: () => number): GeneratorOptions {
 /** Each tier's result for one group of keys: `order`, `none`, or undecided. */
 function runAllTiers(compiled: CompiledHistory, partition: Partition): Map<string, string> {
   const { table } = compiled;
-  const problem = partitionProblem(compiled, partition);
+  const problem = problemForPartition(compiled, partition);
   const said = new Map([
     ["search", new OrderSearch(problem).run(STEPS_MAX)],
     ["exact search", new OrderSearch(problem, { memo: "exact" }).run(STEPS_MAX)],
@@ -49,7 +49,7 @@ function runAllTiers(compiled: CompiledHistory, partition: Partition): Map<strin
   ]);
   // A witness proves that there is an order, and never that there is none.
   for (const positionOf of [logPosition(table), revisionPosition(table)]) {
-    const { kind } = checkWitness(compiled, partition, positionOf);
+    const { kind } = replayRecordedOrder(compiled, partition, positionOf);
     if (kind === "order") said.set("witness", "order");
   }
   return said;
@@ -87,7 +87,7 @@ test("checker: a search resumed in small steps gives the same result as an unint
     if (random() < 0.7) operations = corruptHistory(operations, random);
     const compiled = compileHistory({ header: { history: 1 }, operations });
     for (const partition of compiled.partitions) {
-      const problem = partitionProblem(compiled, partition);
+      const problem = problemForPartition(compiled, partition);
       for (const make of [() => new OrderSearch(problem), () => new JustInTimeSearch(problem)]) {
         const whole = make();
         const outcome = whole.run(STEPS_MAX);

@@ -29,7 +29,7 @@ function endOnOutputError(error: Error): void {
   process.exit(1);
 }
 
-const script = process.argv[1] ?? "quorate";
+const scriptPath = process.argv[1] ?? "quorate";
 process.exitCode = await runCommandLine(
   exactArguments(process.argv.slice(2), process.env),
   {
@@ -40,9 +40,9 @@ process.exitCode = await runCommandLine(
     commandPrefix: detectCommandPrefix({
       environment: process.env,
       workingDirectory: process.cwd(),
-      script,
+      script: scriptPath,
     }),
-    script,
+    scriptPath,
     interrupts: installInterrupts(),
   },
   (line, args) => {

@@ -32,7 +32,7 @@ import {
   faultsTtlArgument,
   nodeIdArgument,
 } from "./admin/change-argument.ts";
-import { CHANGE_OPTION_RULES, CLIENT_RULES } from "./arguments/foreign-options.ts";
+import { MEMBER_CHANGE_OPTION_RULES, CLIENT_RULES } from "./arguments/foreign-options.ts";
 import { InFlightCalls } from "./connection/in-flight-calls.ts";
 import { CallRunner, rejectOnThrow } from "./connection/client-calls.ts";
 import type {
@@ -49,7 +49,11 @@ import { type ClientPlatform, systemPlatform } from "./runtime/client-platform.t
 import { endpointArgument, endpointsArgument } from "./arguments/endpoint-argument.ts";
 import { invalidArgument } from "./arguments/invalid-argument.ts";
 import { KeySpace } from "./key-space.ts";
-import { LIMIT_OPTIONS, PassedOptions, REQUEST_OPTIONS } from "./arguments/options-argument.ts";
+import {
+  CANCELLATION_OPTION_NAMES,
+  PassedOptions,
+  REQUEST_OPTIONS,
+} from "./arguments/options-argument.ts";
 import { KnownNodes } from "./connection/known-nodes.ts";
 import { MemberSync } from "./connection/member-sync.ts";
 import { NodeInspector } from "./admin/node-inspector.ts";
@@ -58,7 +62,7 @@ import { TtlLeases } from "./store/ttl-leases.ts";
 import { ClientDialer } from "./security/client-dialer.ts";
 import { resolveCredentials } from "./security/client-security.ts";
 import { waitForNewConfiguration } from "./admin/member-change.ts";
-import { limitsLeft } from "./store/call-scope.ts";
+import { trackRemainingLimits } from "./store/call-scope.ts";
 import { awaitDisposal } from "./store/disposal.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { queryApplication, type QueryOptions } from "./store/query.ts";
@@ -68,7 +72,7 @@ import { Watches } from "./store/watch.ts";
 import type { CompactResult } from "./store/write-options.ts";
 import { Writes } from "./store/writes.ts";
 import {
-  handlersArgument,
+  parseHandlers,
   LinkSubscription,
   parseStreamSettings,
   type SubscribeOptions,
@@ -77,7 +81,7 @@ import {
 } from "./admin/subscription.ts";
 import type { OrDefault } from "./arguments/or-default.ts";
 
-const TIMEOUT_MS = 5000;
+const DEFAULT_TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 1000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
@@ -106,7 +110,12 @@ const CLIENT_OPTIONS = [
   "sessions",
   ...SECURITY_OPTIONS,
 ];
-const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force", "dryRun"];
+const CHANGE_MEMBERS_OPTIONS = [
+  ...CANCELLATION_OPTION_NAMES,
+  "expectedConfigurationIndex",
+  "force",
+  "dryRun",
+];
 
 /**
  * A client for one cluster. It connects lazily, keeps one connection per node, finds the leader,
@@ -132,16 +141,18 @@ export class QuorateClient extends KeySpace {
     options: OrDefault<QuorateClientOptions> = {},
     platform: ClientPlatform = systemPlatform,
   ) {
-    const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_RULES);
-    const getCredentials = resolveCredentials(passed, platform);
+    const passedOptions = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_RULES);
+    const getCredentials = resolveCredentials(passedOptions, platform);
     const credentials = getCredentials?.();
     const credentialEndpoints = credentials?.endpoints.length === 0 ? null : credentials?.endpoints;
-    const endpoints = endpointsArgument(passed.get("endpoints") ?? credentialEndpoints ?? null);
-    const clientName = passed.get("clientName") ?? "";
+    const endpoints = endpointsArgument(
+      passedOptions.get("endpoints") ?? credentialEndpoints ?? null,
+    );
+    const clientName = passedOptions.get("clientName") ?? "";
     if (typeof clientName !== "string") throw invalidArgument("clientName", clientName, "text");
-    const timeoutMs = passed.timeoutMs(TIMEOUT_MS);
-    const wantedId = passed.get("clusterId") ?? credentials?.clusterId ?? null;
-    const clusterId = wantedId === null ? null : clusterIdArgument(wantedId);
+    const timeoutMs = passedOptions.timeoutMs(DEFAULT_TIMEOUT_MS);
+    const expectedClusterId = passedOptions.get("clusterId") ?? credentials?.clusterId ?? null;
+    const clusterId = expectedClusterId === null ? null : clusterIdArgument(expectedClusterId);
     const nodes = new KnownNodes({
       endpoints,
       clusterId,
@@ -153,19 +164,19 @@ export class QuorateClient extends KeySpace {
         connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
         keepAlive: KEEP_ALIVE,
         stack: platform.stack,
-        holdsLeases: (): boolean => leases.holdsAny,
+        holdsLeases: (): boolean => leases.holdsAnyLease,
       },
-      onLineageChanged: (why) => calls.historyChanged(why),
+      onHistoryChanged: (why) => calls.historyChanged(why),
     });
     const search = new NodeSearch(nodes, platform);
     const inFlight = new InFlightCalls(platform.stack);
     const members = new MemberSync(nodes, platform.stack);
     const context = { platform, nodes, search, members, inFlight };
-    const sessions = passed.flag("sessions", true);
-    const isDefaultTimeout = passed.get("timeoutMs") === null;
+    const sessions = passedOptions.flag("sessions", true);
+    const isDefaultTimeout = passedOptions.get("timeoutMs") === null;
     const calls: CallRunner = new CallRunner(context, {
       timeoutMs,
-      isPaced: isDefaultTimeout,
+      isDefaultTimeout: isDefaultTimeout,
       sessions,
     });
     const leases: LeaseCalls = new LeaseCalls(calls);
@@ -248,19 +259,19 @@ export class QuorateClient extends KeySpace {
   status(endpoint: string, options: OrDefault<StatusOptions> = {}): Promise<NodeStatus> {
     return rejectOnThrow(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
-      const passed = new PassedOptions(options, STATUS_OPTIONS);
-      const member = passed.get("member");
+      const passedOptions = new PassedOptions(options, STATUS_OPTIONS);
+      const member = passedOptions.get("member");
       const fields = member === null ? {} : { member: nodeIdArgument("member", member) };
-      if (passed.flag("reconnect", false)) this.#nodes.link(pinnedTo).reconnect();
+      if (passedOptions.flag("reconnect", false)) this.#nodes.link(pinnedTo).reconnect();
       const request = callRequest("Status", {
         verb: "status",
         fields: () => fields,
         read: ({ status }) => {
-          if (member === null) this.#nodes.learn(pinnedTo, status);
+          if (member === null) this.#nodes.learnFromStatus(pinnedTo, status);
           return status;
         },
       });
-      return this.#call(passed, { ...request, pinnedTo });
+      return this.#call(passedOptions, { ...request, pinnedTo });
     });
   }
 
@@ -286,14 +297,14 @@ export class QuorateClient extends KeySpace {
    */
   finishUpgrade(options: OrDefault<FinishUpgradeOptions> = {}): Promise<FinishUpgradeResult> {
     return rejectOnThrow(() => {
-      const passed = new PassedOptions(options, FINISH_UPGRADE_OPTIONS);
-      const dryRun = passed.flag("dryRun", false);
+      const passedOptions = new PassedOptions(options, FINISH_UPGRADE_OPTIONS);
+      const dryRun = passedOptions.flag("dryRun", false);
       const request = callRequest("FinishUpgrade", {
         verb: "request to finish the upgrade",
         fields: () => ({ dryRun }),
         read: ({ previousFormat, format }) => ({ previousFormat, format }),
       });
-      return this.#call(passed, request);
+      return this.#call(passedOptions, request);
     });
   }
 
@@ -307,20 +318,30 @@ export class QuorateClient extends KeySpace {
     options: OrDefault<ChangeMembersOptions> = {},
   ): Promise<ChangeMembersResult> {
     return rejectOnThrow(async () => {
-      const checked = changeArgument(change, options);
-      const passed = new PassedOptions(options, CHANGE_OPTIONS, CHANGE_OPTION_RULES);
-      const expectedConfigurationIndex = passed.count("expectedConfigurationIndex", 0);
-      const flags = { force: passed.flag("force", false), dryRun: passed.flag("dryRun", false) };
+      const validChange = changeArgument(change, options);
+      const passedOptions = new PassedOptions(
+        options,
+        CHANGE_MEMBERS_OPTIONS,
+        MEMBER_CHANGE_OPTION_RULES,
+      );
+      const expectedConfigurationIndex = passedOptions.integer("expectedConfigurationIndex", 0);
+      const flags = {
+        force: passedOptions.flag("force", false),
+        dryRun: passedOptions.flag("dryRun", false),
+      };
       const request = callRequest("ChangeMembers", {
         verb: "membership change",
-        fields: () => ({ change: checked, expectedConfigurationIndex, ...flags }),
+        fields: () => ({ change: validChange, expectedConfigurationIndex, ...flags }),
         read: ({ configurationIndex, steps }) => ({ configurationIndex, steps }),
       });
       const calls = this.#calls;
-      const remainingLimits = limitsLeft(calls.context.platform.stack, calls.limitsOf(passed));
-      const started = await this.#call(passed, request);
-      if (flags.dryRun || (checked.kind !== "remove" && checked.kind !== "replace")) {
-        return { ...started, isComplete: !flags.dryRun };
+      const remainingLimits = trackRemainingLimits(
+        calls.context.platform.stack,
+        calls.limitsOf(passedOptions),
+      );
+      const startedChange = await this.#call(passedOptions, request);
+      if (flags.dryRun || (validChange.kind !== "remove" && validChange.kind !== "replace")) {
+        return { ...startedChange, isComplete: !flags.dryRun };
       }
       // Always bound the wait: the change may need a node that the caller starts only after this
       // call returns.
@@ -328,9 +349,9 @@ export class QuorateClient extends KeySpace {
         ...remainingLimits(),
         timeoutMs: Math.min(remainingLimits().timeoutMs, calls.timeoutMs),
       };
-      const pending = { started: started.configurationIndex, departing: checked.id };
+      const pending = { started: startedChange.configurationIndex, departing: validChange.id };
       return {
-        ...started,
+        ...startedChange,
         isComplete: await waitForNewConfiguration(calls, this, pending, limits),
       };
     });
@@ -356,8 +377,8 @@ export class QuorateClient extends KeySpace {
         fields: () => ({ rules: faults, ttlMs: durationMs }),
         read: (reply) => reply.ttlMs,
       });
-      const passed = new PassedOptions(options, REQUEST_OPTIONS);
-      return this.#call(passed, { ...request, pinnedTo });
+      const passedOptions = new PassedOptions(options, REQUEST_OPTIONS);
+      return this.#call(passedOptions, { ...request, pinnedTo });
     });
   }
 
@@ -369,8 +390,8 @@ export class QuorateClient extends KeySpace {
    */
   inspect(endpoint: string, options: OrDefault<RequestOptions> = {}): NodeInspector {
     const pinnedTo = endpointArgument("endpoint", endpoint);
-    const passed = new PassedOptions(options, REQUEST_OPTIONS);
-    return new NodeInspector((request) => this.#call(passed, { ...request, pinnedTo }));
+    const passedOptions = new PassedOptions(options, REQUEST_OPTIONS);
+    return new NodeInspector((request) => this.#call(passedOptions, { ...request, pinnedTo }));
   }
 
   /**
@@ -399,9 +420,9 @@ export class QuorateClient extends KeySpace {
     options: OrDefault<SubscribeOptions> = {},
   ): Subscription {
     const address = endpointArgument("endpoint", endpoint);
-    const checked = handlersArgument(handlers);
+    const validHandlers = parseHandlers(handlers);
     const settings = parseStreamSettings(options);
-    return new LinkSubscription(this.#nodes.link(address), this.#calls, checked, settings);
+    return new LinkSubscription(this.#nodes.link(address), this.#calls, validHandlers, settings);
   }
 
   /**
@@ -414,8 +435,8 @@ export class QuorateClient extends KeySpace {
    * Does not wait for the nodes to close their side of the connections.
    */
   async close(): Promise<void> {
-    const finishing = this.#calls.finishParts();
-    if (finishing !== null) await awaitDisposal(this.#calls.context, finishing);
+    const resourcesStopped = this.#calls.stopResourcesBeforeClose();
+    if (resourcesStopped !== null) await awaitDisposal(this.#calls.context, resourcesStopped);
     this.#calls.close();
     this.#nodes.close();
   }

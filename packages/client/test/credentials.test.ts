@@ -157,11 +157,15 @@ test("inspecting or serializing a client reveals no private key or password", as
 });
 
 test("credentials: a PEM file may contain an X.509 v1 root and an expired copy of an intermediate CA", async () => {
-  const root = await issueTestCertificate({ name: "root", instead: "version1" });
+  const root = await issueTestCertificate({ name: "root", insteadOfBasicConstraints: "version1" });
   const team = { name: "team", isCa: true, issuer: root };
   const current = await issueTestCertificate(team);
-  const expired = await issueTestCertificate({ ...team, key: current.key, days: [-9, -2] });
-  const own = await issueTestCertificate({ name: "alice", issuer: current, instead: "version1" });
+  const expired = await issueTestCertificate({ ...team, key: current.key, validityDays: [-9, -2] });
+  const own = await issueTestCertificate({
+    name: "alice",
+    issuer: current,
+    insteadOfBasicConstraints: "version1",
+  });
   const parsed = parseCredentials(root.cert + expired.cert + current.cert + own.cert + own.key);
   assert.equal(parsed.ca, root.cert + expired.cert + current.cert);
   assert.equal(parsed.certificate, own.cert + current.cert + expired.cert);

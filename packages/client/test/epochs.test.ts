@@ -3,7 +3,7 @@ import { test, type TestContext } from "node:test";
 
 import { type Epoch, HISTORY_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
 import { QuorateClient } from "@quorate/client/lib";
-import { GENEROUS_MS } from "../../testkit/src/manual-time.ts";
+import { GENEROUS_TIMEOUT_MS } from "../../testkit/src/manual-time.ts";
 import { cluster } from "./scripted-node.ts";
 
 const FIRST: Epoch = { number: 1, id: 11, revision: 0 };
@@ -17,7 +17,7 @@ async function setUp(t: TestContext) {
     node.hello = { origin: "o", epochs: [FIRST] };
   }
   const { endpoints } = nodes;
-  const client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS, sessions: false });
+  const client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_TIMEOUT_MS, sessions: false });
   t.after(() => client.close());
   await client.put("k", "1");
   return { nodes, client };

@@ -16,7 +16,7 @@ function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: 
     wake: (nowMs) => void wokenMs.push(nowMs),
     interrupt: () => undefined,
     historyChanged: () => undefined,
-    overdue: () => assert.fail("nobody waits for it"),
+    timeoutError: () => assert.fail("nobody waits for it"),
   };
 }
 
@@ -33,7 +33,7 @@ test("client: pending calls share one timer, which fires within 1 ms of each cal
   const [late, early] = [callAt(50, 50 + 1e-9), callAt(20, 60)];
   for (const call of [late, early]) {
     calls.add(call);
-    calls.expect(call.dueMs, nowMs);
+    calls.scheduleWake(call.dueMs, nowMs);
   }
   for (let wait = waits.shift(); wait !== undefined; wait = waits.shift()) {
     if (wait.isCanceled) continue;

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { NetworkStack } from "@quorate/wire/net";
-import { afterLong } from "../src/runtime/long-timer.ts";
+import { setLongTimeout } from "../src/runtime/long-timer.ts";
 
-test("afterLong splits a delay beyond Node's timer limit into several timers, and can be cancelled", () => {
+test("setLongTimeout splits a delay beyond Node's timer limit into several timers, and can be cancelled", () => {
   const waits: { readonly delayMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];
   const after: NetworkStack["after"] = (delayMs, fn) => {
     const wait = { delayMs, fn, isCanceled: false };
@@ -18,7 +18,7 @@ test("afterLong splits a delay beyond Node's timer limit into several timers, an
   };
   let fired = 0;
   const stack = { after } as NetworkStack;
-  afterLong(stack, 2 ** 32, () => fired++);
+  setLongTimeout(stack, 2 ** 32, () => fired++);
   waits[0]?.fn();
   waits[1]?.fn();
   assert.equal(fired, 0);
@@ -29,7 +29,7 @@ test("afterLong splits a delay beyond Node's timer limit into several timers, an
     [2 ** 31 - 1, 2 ** 31 - 1, 2],
   );
 
-  const endless = afterLong(stack, Infinity, () => fired++);
+  const endless = setLongTimeout(stack, Infinity, () => fired++);
   waits[3]?.fn();
   endless.cancel();
   assert.equal(waits[4]?.isCanceled, true);

@@ -16,6 +16,6 @@ test("a client can switch from a cloned node to the original only if they share 
   ] as const) {
     const lineage = new PinnedLineage(null);
     lineage.accept(helloOf("copy", epochs));
-    assert.equal(lineage.compare(helloOf("original", epochs))?.kind, kind);
+    assert.equal(lineage.findMismatch(helloOf("original", epochs))?.kind, kind);
   }
 });

@@ -11,7 +11,7 @@ import type {
 import { STORE_CAPABILITY } from "@quorate/wire";
 import { type Connection, listen, type Listener } from "@quorate/wire/net";
 import { helloFrom } from "../../testkit/src/peers.ts";
-import { GENEROUS_MS } from "../../testkit/src/manual-time.ts";
+import { GENEROUS_TIMEOUT_MS } from "../../testkit/src/manual-time.ts";
 
 /** What a scripted node does with a request: answers, says nothing, or drops the connection. */
 export type Reaction = ClientReply | "silence" | "drop";
@@ -48,7 +48,7 @@ export class ScriptedNode {
       port: this.#port,
       connectionsMax: 64,
       ...(this.security === undefined ? {} : { security: this.security }),
-      helloTimeoutMs: GENEROUS_MS,
+      helloTimeoutMs: GENEROUS_TIMEOUT_MS,
       accept: () =>
         helloFrom(this.id, {
           role: "peer",

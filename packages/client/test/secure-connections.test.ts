@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 import { ACCESS_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
 import { QuorateClient, type QuorateClientOptions, RequestError } from "@quorate/client/lib";
 import { type ClusterKey, createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
-import { GENEROUS_MS, steppedPlatform } from "../../testkit/src/manual-time.ts";
+import { GENEROUS_TIMEOUT_MS, steppedPlatform } from "../../testkit/src/manual-time.ts";
 import { refusal, ScriptedCluster, ScriptedNode } from "./scripted-node.ts";
 
 const PASSWORD = "correct horse battery";
@@ -64,7 +64,7 @@ async function assertDenied(
   });
 }
 
-const LIMITED = { timeout: GENEROUS_MS };
+const LIMITED = { timeout: GENEROUS_TIMEOUT_MS };
 
 test(
   "password login: is sent exactly once per connection, as the first request",

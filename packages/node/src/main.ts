@@ -25,7 +25,7 @@ import {
 } from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
 import { OwnHostNameError } from "./server/listen-by-name.ts";
-import { NoNameYetError, withOwnName } from "./server/own-name.ts";
+import { NoNameYetError, withNodeNameAndAddresses } from "./server/own-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { isOutOfSpace, StorageError } from "./storage/index.ts";
 
@@ -63,7 +63,7 @@ function readArguments(args: readonly string[]): CommandLine | null {
 /** Null if the node cannot tell which member it is. */
 async function resolveNodeName(config: NodeConfig): Promise<NodeConfig | null> {
   try {
-    return await withOwnName(config);
+    return await withNodeNameAndAddresses(config);
   } catch (error) {
     if (error instanceof ConfigError) {
       process.stderr.write(formatConfigError(error));
@@ -122,26 +122,26 @@ async function serve(
   daemonState: DaemonState,
 ): Promise<void> {
   daemonState.server = null;
-  const waitController = new AbortController();
+  const membershipWait = new AbortController();
   try {
     if (daemonState.application !== undefined) await resetApplication(daemonState.application);
     else if (config.app !== undefined) {
       daemonState.application = await loadApplication(config.app);
       await claimApplication(daemonState.application);
     }
-    const starting: Promise<QuorateServer> = startServer(config, {
+    const serverPromise: Promise<QuorateServer> = startServer(config, {
       ...(daemonState.application === undefined ? {} : { application: daemonState.application }),
       log,
       onFailure: (error) => abortOnDiskFailure(log, error),
-      onReplaced: (error) => void exitAsSuperseded(log, error, starting),
+      onReplaced: (error) => void exitAsSuperseded(log, error, serverPromise),
       onSealed: () => void serve(config, log, signals, daemonState),
-      signal: waitController.signal,
+      signal: membershipWait.signal,
       onWaiting: (address) => {
         log.info({ pid: process.pid, address }, "listening, without data");
-        signals.setServer({ stop: () => stopWaiting(waitController, starting) });
+        signals.setServer({ stop: () => stopWaiting(membershipWait, serverPromise) });
       },
     });
-    const server = await starting;
+    const server = await serverPromise;
     daemonState.server = server;
     // Keep all bytecode. The daemon's functions are compiled at startup, so that rarely used code,
     // such as an election, runs without delay. Without this flag, V8 would discard the bytecode of
@@ -149,10 +149,10 @@ async function serve(
     setFlagsFromString("--no-flush-bytecode");
     signals.setServer(server);
     const { listenAddress: address, bootId } = server;
-    const ready = { pid: process.pid, address, bootId, clusterId: config.clusterId };
-    log.info(ready, "ready");
+    const readyLogFields = { pid: process.pid, address, bootId, clusterId: config.clusterId };
+    log.info(readyLogFields, "ready");
     if (config.logFile !== null) {
-      createLogger(config, readableOnTerminal(new StandardOutput())).info(ready, "ready");
+      createLogger(config, readableOnTerminal(new StandardOutput())).info(readyLogFields, "ready");
     }
   } catch (error) {
     if (error instanceof ConfigError) {
@@ -161,7 +161,7 @@ async function serve(
       exitWith(EXIT.configuration);
       return;
     }
-    if (error === waitController.signal.reason) return;
+    if (error === membershipWait.signal.reason) return;
     if (!(error instanceof StorageError || error instanceof ListenError)) throw error;
     const exitCode = exitCodeOf(error);
     log.fatal({ code: error.code, exitCode }, error.message);
@@ -171,9 +171,12 @@ async function serve(
 }
 
 /** Cancels the wait to become a member. If the node became one in the meantime, stops its server. */
-async function stopWaiting(wait: AbortController, starting: Promise<QuorateServer>): Promise<void> {
-  wait.abort();
-  const server = await starting.catch(() => null);
+async function stopWaiting(
+  membershipWait: AbortController,
+  serverPromise: Promise<QuorateServer>,
+): Promise<void> {
+  membershipWait.abort();
+  const server = await serverPromise.catch(() => null);
   await server?.stop();
 }
 

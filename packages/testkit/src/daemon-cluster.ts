@@ -16,13 +16,16 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   protected abstract createNode(id: string): Promise<Node>;
 
   /** Polls until there is a result. */
-  protected eventually<T>(what: string, poll: () => Promise<T | null> | T | null): Promise<T> {
-    return eventually(what, poll, undefined, POLL_INTERVAL_MS);
+  protected eventually<T>(
+    description: string,
+    poll: () => Promise<T | null> | T | null,
+  ): Promise<T> {
+    return eventually(description, poll, undefined, POLL_INTERVAL_MS);
   }
 
   /** Starts a new cluster and waits for its leader. On failure, all its processes are stopped. */
   protected async bootstrap(size: number): Promise<void> {
-    while (this.nodes.length < size) await this.#createNext();
+    while (this.nodes.length < size) await this.#addNextNode();
     try {
       for (const node of this.nodes) {
         node.initialCluster = formatInitialCluster(this.nodes);
@@ -40,14 +43,14 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
    * answers status requests.
    */
   async launchJoining(): Promise<Node> {
-    const node = await this.#createNext();
+    const node = await this.#addNextNode();
     node.initialCluster = formatInitialCluster(this.nodes);
     node.launch({ flags: ["--join"] });
     await this.waitForStatus(node);
     return node;
   }
 
-  async #createNext(): Promise<Node> {
+  async #addNextNode(): Promise<Node> {
     this.#createdCount += 1;
     const node = await this.createNode(`n${this.#createdCount}`);
     this.nodes = [...this.nodes, node];
@@ -56,8 +59,8 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
 
   /** Stops a removed node, and drops it from `nodes`. */
   async retire(node: Node): Promise<void> {
-    await node.end("SIGTERM");
-    this.nodes = this.nodes.filter((one) => one !== node);
+    await node.terminate("SIGTERM");
+    this.nodes = this.nodes.filter((other) => other !== node);
   }
 
   /**
@@ -83,7 +86,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   }
 
   node(id: string): Node {
-    const node = this.nodes.find((one) => one.id === id);
+    const node = this.nodes.find((candidate) => candidate.id === id);
     if (node === undefined) throw new Error(`no node ${id}`);
     return node;
   }
@@ -128,7 +131,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   /** Ends every process that still runs. */
   async end(): Promise<void> {
     await this.#client?.close();
-    await Promise.all(this.nodes.map((node) => node.end()));
+    await Promise.all(this.nodes.map((node) => node.terminate()));
   }
 }
 
@@ -139,7 +142,11 @@ export function findLeader(statuses: readonly NodeStatus[]): NodeStatus | null {
 }
 
 /** Whether the configuration is committed, and no member is joining or leaving. */
-export function isSettled({ members, configurationIndex, commitIndex }: NodeStatus): boolean {
+export function isMembershipSettled({
+  members,
+  configurationIndex,
+  commitIndex,
+}: NodeStatus): boolean {
   const isChanging = members.some(({ role }) => role === "staging" || role === "leaving");
   return !isChanging && configurationIndex <= commitIndex;
 }

@@ -5,7 +5,7 @@ import { eventually } from "./eventually.ts";
 import { killOnExit } from "./process-exit.ts";
 import { QUORATED } from "./quorated.ts";
 
-const LAST_LINES = 5;
+const OUTPUT_TAIL_LINES = 5;
 /**
  * How often to poll the log. Polling faster would be wasteful, because each poll rereads the whole
  * file.
@@ -77,7 +77,7 @@ export class Daemon extends ChildDaemon {
   launch({ flags = [], program, mayExit = false }: LaunchOptions = {}): void {
     if (this.isRunning) throw new Error(`${this.id} runs already`);
     this.#logOffsetAtLaunch = this.logLength();
-    const log = openSync(this.#options.logFile, "a");
+    const logFd = openSync(this.#options.logFile, "a");
     const command = [
       ...(this.#options.commandPrefix ?? []),
       process.execPath,
@@ -90,14 +90,14 @@ export class Daemon extends ChildDaemon {
     ];
     const child = this.spawn(command, {
       detached: true,
-      stdio: ["ignore", log, log],
+      stdio: ["ignore", logFd, logFd],
       env: { ...process.env, NODE_CHANNEL_FD: undefined, ...this.#options.environment },
-      onEnd: (end, isExpected) => {
-        this.#lastExit = end;
-        if (!isExpected) this.#options.onUnexpectedExit?.(end);
+      onExit: (exit, isExpected) => {
+        this.#lastExit = exit;
+        if (!isExpected) this.#options.onUnexpectedExit?.(exit);
       },
     });
-    closeSync(log);
+    closeSync(logFd);
     killOnExit(child);
     if (!mayExit) this.expectNoExit();
   }
@@ -105,8 +105,8 @@ export class Daemon extends ChildDaemon {
   /** Marks the exit as expected, and waits for it. Returns null on timeout. */
   async waitForExit(timeoutMs?: number): Promise<DaemonExit | null> {
     this.allowExit();
-    if (timeoutMs === undefined) return await this.ended;
-    return await Promise.race([this.ended, sleep(timeoutMs, null, { ref: false })]);
+    if (timeoutMs === undefined) return await this.exited;
+    return await Promise.race([this.exited, sleep(timeoutMs, null, { ref: false })]);
   }
 
   /** All output since the last launch, including lines that are not log records. */
@@ -121,7 +121,7 @@ export class Daemon extends ChildDaemon {
 
   /** The last lines of output, for a failure report. */
   get outputTail(): string {
-    return `${this.id}: …\n${this.output.trimEnd().split("\n").slice(-LAST_LINES).join("\n")}`;
+    return `${this.id}: …\n${this.output.trimEnd().split("\n").slice(-OUTPUT_TAIL_LINES).join("\n")}`;
   }
 
   /** Waits for a line of {@link Daemon.log}. */
@@ -140,9 +140,9 @@ export class Daemon extends ChildDaemon {
     return this.#outputSince(0).length;
   }
 
-  /** The log records written since {@link logLength} returned `length`. */
-  loggedSince(length: number): LogLine[] {
-    return this.#outputSince(length)
+  /** The log records written since {@link logLength} returned `offset`. */
+  loggedSince(offset: number): LogLine[] {
+    return this.#outputSince(offset)
       .split("\n")
       .flatMap((line) => {
         try {
@@ -155,9 +155,9 @@ export class Daemon extends ChildDaemon {
       });
   }
 
-  #outputSince(length: number): string {
+  #outputSince(offset: number): string {
     try {
-      return readFileSync(this.#options.logFile, "latin1").slice(length);
+      return readFileSync(this.#options.logFile, "latin1").slice(offset);
     } catch {
       return "";
     }

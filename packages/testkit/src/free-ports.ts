@@ -12,7 +12,7 @@ import { createServer } from "node:net";
  */
 const FIRST_PORT = 10_000;
 const END_PORT = 20_000;
-const BLOCK_PORTS = 100;
+const PORTS_PER_BLOCK = 100;
 
 /**
  * A fixed-length tuple if `Length` is 1, 2 or 3, so that destructuring needs no `undefined` checks.
@@ -24,7 +24,7 @@ export type Tuple<T, Length extends number> = Length extends 1 | 2 | 3
 
 /** A block of consecutive ports that no other test process takes, even while they are not in use. */
 export interface PortClaim {
-  readonly first: number;
+  readonly firstPort: number;
   release(): void;
 }
 
@@ -34,13 +34,13 @@ export interface PortClaim {
  * claim is held by listening on the block's last port.
  */
 export async function claimPorts(from: number, to: number, count: number): Promise<PortClaim> {
-  const blocks = Math.floor((to - from) / count);
-  for (let tried = 0; tried < blocks; tried += 1) {
-    const first = from + ((process.pid + tried) % blocks) * count;
-    const server = await listenOn(first + count - 1);
+  const blockCount = Math.floor((to - from) / count);
+  for (let tried = 0; tried < blockCount; tried += 1) {
+    const firstPort = from + ((process.pid + tried) % blockCount) * count;
+    const server = await listenOn(firstPort + count - 1);
     if (server === null) continue;
     server.unref();
-    return { first, release: () => void server.close() };
+    return { firstPort, release: () => void server.close() };
   }
   throw new Error(`all ports from ${from} to ${to} are claimed`);
 }
@@ -53,11 +53,11 @@ export async function freePorts<Count extends number>(count: Count): Promise<Tup
   const ports: number[] = [];
   while (ports.length < count) {
     if (nextPort === blockEnd) {
-      const { first } = await claimPorts(FIRST_PORT, END_PORT, BLOCK_PORTS);
+      const { firstPort } = await claimPorts(FIRST_PORT, END_PORT, PORTS_PER_BLOCK);
       // A concurrent call may have claimed another block during the `await`. Switching to our block
       // is harmless: the rest of the other block just goes unused.
-      nextPort = first;
-      blockEnd = first + BLOCK_PORTS - 1;
+      nextPort = firstPort;
+      blockEnd = firstPort + PORTS_PER_BLOCK - 1;
     }
     const port = nextPort;
     nextPort += 1;

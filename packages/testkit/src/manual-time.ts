@@ -7,13 +7,13 @@ import { systemPlatform } from "../../client/src/runtime/client-platform.ts";
 import { type NetworkStack, type StackTimer, systemStack } from "@quorate/wire/net";
 
 /** A timeout so long that a passing test never reaches it, however busy the machine is. */
-export const GENEROUS_MS = 60_000;
+export const GENEROUS_TIMEOUT_MS = 60_000;
 const POLL_MS = 2;
 
 interface PendingTimer {
   readonly dueMs: number;
   readonly fn: () => void;
-  keepsAlive: boolean;
+  keepsProcessAlive: boolean;
 }
 
 /** Time that moves only when a test advances it. */
@@ -49,11 +49,11 @@ export class ManualTime {
   protected onTimersChanged(): void {}
 
   #add(delayMs: number, fn: () => void): StackTimer {
-    const timer = { dueMs: this.#nowMs + delayMs, fn, keepsAlive: true };
+    const timer = { dueMs: this.#nowMs + delayMs, fn, keepsProcessAlive: true };
     this.timers = [...this.timers, timer];
     this.onTimersChanged();
     const unref = (): void => {
-      timer.keepsAlive = false;
+      timer.keepsProcessAlive = false;
       this.onTimersChanged();
     };
     return { cancel: () => this.#remove(timer), unref };
@@ -65,7 +65,7 @@ export class ManualTime {
   }
 }
 
-class SteppedTime extends ManualTime {
+class AutoAdvancingTime extends ManualTime {
   readonly #stepMs: number;
   #ticker: NodeJS.Timeout | undefined;
 
@@ -81,7 +81,7 @@ class SteppedTime extends ManualTime {
       return;
     }
     this.#ticker ??= setInterval(() => this.advance(this.#stepMs), 1);
-    if (this.timers.some(({ keepsAlive }) => keepsAlive)) this.#ticker.ref();
+    if (this.timers.some(({ keepsProcessAlive }) => keepsProcessAlive)) this.#ticker.ref();
     else this.#ticker.unref();
   }
 }
@@ -92,7 +92,7 @@ class SteppedTime extends ManualTime {
  * always reply before a timeout expires. A larger step shortens long waits.
  */
 export function steppedStack(stepMs = 1): NetworkStack {
-  return new SteppedTime(stepMs).stack;
+  return new AutoAdvancingTime(stepMs).stack;
 }
 
 /** A client platform with a {@link steppedStack}. */
@@ -106,10 +106,10 @@ export function elapse(stack: NetworkStack, durationMs: number): Promise<void> {
   return new Promise((resolve) => stack.after(durationMs, resolve));
 }
 
-/** Polls until the condition holds. Fails after {@link GENEROUS_MS}. */
-export async function until(what: string, holds: () => boolean): Promise<void> {
-  const deadlineMs = performance.now() + GENEROUS_MS;
-  while (!holds()) {
+/** Polls until the condition holds. Fails after {@link GENEROUS_TIMEOUT_MS}. */
+export async function until(what: string, isConditionMet: () => boolean): Promise<void> {
+  const deadlineMs = performance.now() + GENEROUS_TIMEOUT_MS;
+  while (!isConditionMet()) {
     assert.ok(performance.now() < deadlineMs, `timed out waiting for ${what}`);
     await pause(POLL_MS);
   }

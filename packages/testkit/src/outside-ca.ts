@@ -25,7 +25,12 @@ export interface CertificateOptions {
    * certificate has instead: nothing, a key usage, Netscape's CA extension, or the X.509 version 1
    * format.
    */
-  readonly instead?: "nothing" | "keyCertSign" | "digitalSignature" | "netscapeCa" | "version1";
+  readonly insteadOfBasicConstraints?:
+    | "nothing"
+    | "keyCertSign"
+    | "digitalSignature"
+    | "netscapeCa"
+    | "version1";
   /** In hexadecimal. Default: random. */
   readonly serial?: string;
   /** The certificate's private key in PEM. Default: a newly generated key. */
@@ -33,7 +38,7 @@ export interface CertificateOptions {
   readonly uris?: readonly string[];
   readonly usages?: readonly ("serverAuth" | "clientAuth")[];
   /** The validity period, in days from now. Default: from yesterday, for ten years. */
-  readonly days?: readonly [from: number, to: number];
+  readonly validityDays?: readonly [from: number, to: number];
 }
 
 export const DAY_MS = 86_400_000;
@@ -48,7 +53,7 @@ const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as con
 
 type Algorithm = webcrypto.Algorithm & { readonly hash?: string; readonly saltLength?: number };
 
-const inDays = (days: number): Date => new Date(TODAY_MS + days * DAY_MS);
+const daysFromNow = (days: number): Date => new Date(TODAY_MS + days * DAY_MS);
 
 function importSigningKey(
   key: string,
@@ -61,37 +66,46 @@ function importSigningKey(
 export async function issueTestCertificate(
   options: CertificateOptions,
 ): Promise<CertificateAndKey> {
-  const { name, issuer, isCa = false, uris = [], usages = [], days = [-1, 3650] } = options;
+  const { name, issuer, isCa = false, uris = [], usages = [], validityDays = [-1, 3650] } = options;
   const { key = newPrivateKey(), serial } = options;
-  const names = uris.map((value) => ({ type: "url", value }) as const);
+  const subjectAltNames = uris.map((value) => ({ type: "url", value }) as const);
   const purposes = usages.map((usage) => x509.ExtendedKeyUsage[usage]);
   const certificate = await x509.X509CertificateGenerator.create({
     ...(serial === undefined ? {} : { serialNumber: serial }),
     subject: `CN=${name}`,
     issuer: issuer === undefined ? `CN=${name}` : new x509.X509Certificate(issuer.cert).subjectName,
-    notBefore: inDays(days[0]),
-    notAfter: inDays(days[1]),
+    notBefore: daysFromNow(validityDays[0]),
+    notAfter: daysFromNow(validityDays[1]),
     publicKey: createPublicKey(key).export({ type: "spki", format: "der" }),
     signingKey: await importSigningKey(issuer?.key ?? key),
     signingAlgorithm: ALGORITHM,
     extensions: [
-      ...constraintExtensions(isCa, options.instead),
-      ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
+      ...constraintExtensions(isCa, options.insteadOfBasicConstraints),
+      ...(subjectAltNames.length === 0
+        ? []
+        : [new x509.SubjectAlternativeNameExtension(subjectAltNames)]),
       ...(purposes.length === 0 ? [] : [new x509.ExtendedKeyUsageExtension(purposes)]),
     ],
   });
   const der = Buffer.from(certificate.rawData);
-  const signed = options.instead === "version1" ? asVersion1(der, issuer?.key ?? key) : der;
+  const signed =
+    options.insteadOfBasicConstraints === "version1" ? asVersion1(der, issuer?.key ?? key) : der;
   return { cert: `${x509.PemConverter.encode(new Uint8Array(signed), "CERTIFICATE")}\n`, key };
 }
 
 function constraintExtensions(
   isCa: boolean,
-  instead: CertificateOptions["instead"],
+  insteadOfBasicConstraints: CertificateOptions["insteadOfBasicConstraints"],
 ): x509.Extension[] {
-  if (instead === undefined) return [new x509.BasicConstraintsExtension(isCa, undefined, true)];
-  if (instead === "nothing" || instead === "version1") return [];
-  if (instead !== "netscapeCa") return [new x509.KeyUsagesExtension(x509.KeyUsageFlags[instead])];
+  if (insteadOfBasicConstraints === undefined) {
+    return [new x509.BasicConstraintsExtension(isCa, undefined, true)];
+  }
+  if (insteadOfBasicConstraints === "nothing" || insteadOfBasicConstraints === "version1") {
+    return [];
+  }
+  if (insteadOfBasicConstraints !== "netscapeCa") {
+    return [new x509.KeyUsagesExtension(x509.KeyUsageFlags[insteadOfBasicConstraints])];
+  }
   return [new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 2, 4))];
 }
 
@@ -100,32 +114,35 @@ function constraintExtensions(
  * version field and the extensions, and signs it again.
  */
 function asVersion1(der: Buffer, key: string): Buffer {
-  const encode = (tag: number, ...parts: Buffer[]): Buffer => {
+  const encodeDerElement = (tag: number, ...parts: Buffer[]): Buffer => {
     const size = Buffer.concat(parts).length;
     const length = size < 128 ? [size] : size < 256 ? [0x81, size] : [0x82, size >> 8, size & 255];
     return Buffer.concat([Buffer.of(tag, ...length), ...parts]);
   };
-  const [signed, algorithm] = elementsOf(elementsOf(der)[0]?.content);
-  const fields = elementsOf(signed?.content).filter(({ tag }) => tag < 0xa0);
-  const body = encode(0x30, ...fields.map(({ encoded }) => encoded));
-  const signature = encode(0x03, Buffer.of(0), signBytes("sha256", body, key));
-  return encode(0x30, body, algorithm?.encoded ?? Buffer.alloc(0), signature);
+  const [signedBody, algorithm] = elementsOf(elementsOf(der)[0]?.content);
+  const fields = elementsOf(signedBody?.content).filter(({ tag }) => tag < 0xa0);
+  const body = encodeDerElement(0x30, ...fields.map(({ encoded }) => encoded));
+  const signature = encodeDerElement(0x03, Buffer.of(0), signBytes("sha256", body, key));
+  return encodeDerElement(0x30, body, algorithm?.encoded ?? Buffer.alloc(0), signature);
 }
 
-/** Creates a certificate revocation list in PEM. `days` is its validity period, in days from now. */
+/**
+ * Creates a certificate revocation list in PEM. `validityDays` is its validity period, in days from
+ * now.
+ */
 export async function revocationList(
   issuer: CertificateAndKey,
   revoked: readonly CertificateAndKey[],
-  days: readonly [from: number, to: number] = [-1, 60],
+  validityDays: readonly [from: number, to: number] = [-1, 60],
   algorithm: Algorithm = ALGORITHM,
 ): Promise<string> {
   const list = await x509.X509CrlGenerator.create({
     issuer: new x509.X509Certificate(issuer.cert).subjectName,
-    thisUpdate: inDays(days[0]),
-    nextUpdate: inDays(days[1]),
+    thisUpdate: daysFromNow(validityDays[0]),
+    nextUpdate: daysFromNow(validityDays[1]),
     entries: revoked.map(({ cert }) => ({
       serialNumber: new x509.X509Certificate(cert).serialNumber,
-      revocationDate: inDays(days[0]),
+      revocationDate: daysFromNow(validityDays[0]),
     })),
     signingKey: await importSigningKey(issuer.key, algorithm),
     signingAlgorithm: algorithm,

@@ -12,9 +12,9 @@ import {
   type Listener,
   type ListenOptions,
 } from "@quorate/wire/net";
-import { GENEROUS_MS } from "./manual-time.ts";
+import { GENEROUS_TIMEOUT_MS } from "./manual-time.ts";
 
-export function helloFrom(from: string, changes: Partial<Hello> = {}): Hello {
+export function helloFrom(from: string, overrides: Partial<Hello> = {}): Hello {
   return {
     type: "Hello",
     protocolVersion: PROTOCOL_VERSION,
@@ -29,7 +29,7 @@ export function helloFrom(from: string, changes: Partial<Hello> = {}): Hello {
     capabilities: [],
     bootNumber: null,
     configurationIndex: null,
-    ...changes,
+    ...overrides,
   };
 }
 
@@ -39,7 +39,7 @@ export class Recorder implements ConnectionHandlers {
   batchCount = 0;
   drainCount = 0;
   readonly closed: Promise<ConnectionError | null>;
-  readonly #waiting: { count: number; resolve: () => void }[] = [];
+  readonly #messageWaiters: { count: number; resolve: () => void }[] = [];
   #resolveClosed: (error: ConnectionError | null) => void = () => undefined;
   closeCount = 0;
 
@@ -49,7 +49,9 @@ export class Recorder implements ConnectionHandlers {
 
   onMessage(message: WireMessage): void {
     this.messages.push(message);
-    for (const { count, resolve } of this.#waiting) if (this.messages.length >= count) resolve();
+    for (const { count, resolve } of this.#messageWaiters) {
+      if (this.messages.length >= count) resolve();
+    }
   }
 
   onBatchEnd(): void {
@@ -67,7 +69,7 @@ export class Recorder implements ConnectionHandlers {
 
   async waitForMessages(count: number): Promise<WireMessage[]> {
     if (this.messages.length < count) {
-      await new Promise<void>((resolve) => this.#waiting.push({ count, resolve }));
+      await new Promise<void>((resolve) => this.#messageWaiters.push({ count, resolve }));
     }
     return this.messages;
   }
@@ -81,7 +83,7 @@ export interface Host {
   /** Waits until the listener has rejected `count` sockets. */
   waitForRejections(count: number): Promise<ConnectionError[]>;
   /** The connection that was accepted first. */
-  first(): { connection: Connection; recorder: Recorder };
+  firstAccepted(): { connection: Connection; recorder: Recorder };
   nextAccepted(): Promise<{ connection: Connection; recorder: Recorder }>;
 }
 
@@ -91,23 +93,23 @@ export async function startHost(
 ): Promise<Host> {
   const accepted: Host["accepted"] = [];
   const rejected: ConnectionError[] = [];
-  const rejections = new EventEmitter();
-  const waiting: ((entry: Host["accepted"][number]) => void)[] = [];
+  const rejectionEmitter = new EventEmitter();
+  const acceptWaiters: ((entry: Host["accepted"][number]) => void)[] = [];
   const listener = await listen({
     host: "127.0.0.1",
     port: 0,
     connectionsMax: 16,
-    helloTimeoutMs: GENEROUS_MS,
+    helloTimeoutMs: GENEROUS_TIMEOUT_MS,
     accept: () => helloFrom("n1"),
     onConnection: (connection) => {
       const entry = { connection, recorder: new Recorder() };
       accepted.push(entry);
-      for (const resolve of waiting.splice(0)) resolve(entry);
+      for (const resolve of acceptWaiters.splice(0)) resolve(entry);
       return entry.recorder;
     },
     onRejected: (error) => {
       rejected.push(error);
-      rejections.emit("rejected");
+      rejectionEmitter.emit("rejected");
     },
     ...options,
   });
@@ -116,16 +118,16 @@ export async function startHost(
     listener,
     address: `127.0.0.1:${listener.port}`,
     accepted,
-    first: () => {
+    firstAccepted: () => {
       const [entry] = accepted;
       if (entry === undefined) throw new Error("nothing was accepted");
       return entry;
     },
     waitForRejections: async (count) => {
-      while (rejected.length < count) await once(rejections, "rejected");
+      while (rejected.length < count) await once(rejectionEmitter, "rejected");
       return rejected;
     },
-    nextAccepted: () => new Promise((resolve) => waiting.push(resolve)),
+    nextAccepted: () => new Promise((resolve) => acceptWaiters.push(resolve)),
   };
 }
 
@@ -138,7 +140,7 @@ export async function connectTo(
   const connection = await dial({
     address,
     hello: helloFrom("tester"),
-    connectTimeoutMs: GENEROUS_MS,
+    connectTimeoutMs: GENEROUS_TIMEOUT_MS,
     handlers: recorder,
     ...options,
   }).connected;

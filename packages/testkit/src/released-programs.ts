@@ -18,7 +18,7 @@ import { fileURLToPath } from "node:url";
 import type * as Library from "@quorate/client/lib";
 
 /** The released commits, oldest first. Their stored data and their protocol stay supported. */
-const COMMITS = {
+const RELEASE_COMMITS = {
   "787ceaa": "787ceaa4fa5edca1072e22982e935c37380c78f3",
   "179b542": "179b542b493c3f647037944404f574c15a415060",
   "11e7bc09": "11e7bc094e4c53196d00a1685405bc804b0443b0",
@@ -26,7 +26,7 @@ const COMMITS = {
   "1d50e1c7": "1d50e1c70e495b8c0cea2b561715b4a06e043f11",
 } as const;
 
-export type Release = keyof typeof COMMITS;
+export type Release = keyof typeof RELEASE_COMMITS;
 
 /** The two commits that were released as version 0.1. */
 export const RELEASES_0_1: readonly Release[] = ["787ceaa", "179b542"];
@@ -54,11 +54,11 @@ export interface ReleasedPrograms {
  * dependencies that are installed for the current sources.
  */
 export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms | string {
-  const commit = COMMITS[release];
+  const commit = RELEASE_COMMITS[release];
   const folder = join(REPOSITORY, ".quorate", "released", commit);
   if (!existsSync(folder)) {
     if (!hasCommit(commit)) return `this checkout has no commit ${release}: git fetch --unshallow`;
-    build(commit, folder);
+    buildRelease(commit, folder);
   }
   const embedding = join(folder, "packages/node/dist/embedding/index.js");
   const clientInWirePackage = join(folder, "packages/wire/dist/client/index.js");
@@ -72,8 +72,11 @@ export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms
   };
 }
 
-/** Defines a test that gets the programs of `release`. It is skipped in a checkout without that commit. */
-export function testWith(
+/**
+ * Defines a test that gets the programs of `release`. It is skipped in a checkout without that
+ * commit.
+ */
+export function testWithRelease(
   release: Release,
   title: string,
   body: (t: TestContext, programs: ReleasedPrograms) => Promise<void> | void,
@@ -101,26 +104,26 @@ function hasCommit(commit: string): boolean {
 }
 
 /** Builds atomically, because several test files may need the release at once. */
-function build(commit: string, folder: string): void {
+function buildRelease(commit: string, folder: string): void {
   mkdirSync(dirname(folder), { recursive: true });
-  const temporary = mkdtempSync(`${folder}-`);
+  const temporaryFolder = mkdtempSync(`${folder}-`);
   try {
     // A separate git index, so that the checkout's index is not changed.
-    const environment = { GIT_INDEX_FILE: join(temporary, "index") };
+    const environment = { GIT_INDEX_FILE: join(temporaryFolder, "index") };
     git(["read-tree", `${commit}:packages`], environment);
-    git(["checkout-index", "--all", `--prefix=${temporary}/packages/`], environment);
+    git(["checkout-index", "--all", `--prefix=${temporaryFolder}/packages/`], environment);
     for (const name of PACKAGES) {
-      const packageFolder = join(temporary, "packages", name);
+      const packageFolder = join(temporaryFolder, "packages", name);
       if (!existsSync(packageFolder)) continue;
       stripTypes(packageFolder);
       linkDependencies(packageFolder);
     }
-    renameSync(temporary, folder);
+    renameSync(temporaryFolder, folder);
   } catch (error) {
     // Another process may have finished the build first.
     if (!existsSync(folder)) throw error;
   } finally {
-    rmSync(temporary, { recursive: true, force: true });
+    rmSync(temporaryFolder, { recursive: true, force: true });
   }
 }
 
@@ -152,11 +155,14 @@ function linkDependencies(packageFolder: string): void {
     const link = join(packageFolder, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });
     const [scope, packageName = ""] = name.split("/");
-    symlinkSync(scope === "@quorate" ? join("../../..", packageName) : findInstalled(name), link);
+    symlinkSync(
+      scope === "@quorate" ? join("../../..", packageName) : findInstalledDependency(name),
+      link,
+    );
   }
 }
 
-function findInstalled(name: string): string {
+function findInstalledDependency(name: string): string {
   const roots = [...PACKAGES.map((one) => join(REPOSITORY, "packages", one)), REPOSITORY];
   const found = roots
     .map((packageFolder) => join(packageFolder, "node_modules", name))

@@ -40,7 +40,7 @@ async function corrupt(context: FaultContext, fileKind: FileKind): Promise<Fault
   return await withClaimedNodes(context, [node], async () => {
     // A clean shutdown checkpoints the write-ahead log, which could otherwise mask the damage.
     if (fileKind === "database") await cluster.stop(node);
-    else await node.end("SIGKILL");
+    else await node.terminate("SIGKILL");
     const range = findCorruptibleRange(node, fileKind);
     if (range === null) {
       node.launch();

@@ -65,7 +65,7 @@ async function watchWhileFull(context: FaultContext, node: ChaosNode): Promise<s
 
 /** A start on a full disk must either succeed or fail with the reason. */
 async function restartOnFullDisk(context: FaultContext, node: ChaosNode): Promise<string | null> {
-  await node.end("SIGKILL");
+  await node.terminate("SIGKILL");
   const logLength = node.logLength();
   node.launch({ mayExit: true });
   const end = await context.cluster.waitForReplyOrExit(node);

@@ -44,7 +44,7 @@ async function kill(
     const ids = nodes.map(({ id }) => id);
     context.recordOnset(ids, `SIGKILL to ${ids.join(" ")}`);
     const pids = nodes.map(({ pid }) => pid);
-    const exits = await Promise.all(nodes.map((node) => node.end("SIGKILL")));
+    const exits = await Promise.all(nodes.map((node) => node.terminate("SIGKILL")));
     await holdFault(context, 0, downMaxMs);
     for (const node of nodes) node.launch();
     for (const node of nodes) await context.cluster.waitForStatus(node);
@@ -65,14 +65,14 @@ async function killWhileStarting(context: FaultContext): Promise<FaultOutcome> {
   if (node === null) return POSTPONED;
   return await withClaimedNodes(context, [node], async () => {
     context.recordOnset([node.id], `SIGKILL to ${node.id} whenever it starts`);
-    await node.end("SIGKILL");
+    await node.terminate("SIGKILL");
     const logLength = node.logLength();
     const starts = context.random.between(2, STARTS_MAX);
     let killed = 0;
     for (let start = 0; start < starts && !context.healing.aborted; start += 1) {
       node.launch();
       await pause(context.random.between(20, START_MAX_MS));
-      if ((await node.end("SIGKILL")) === "SIGKILL") killed += 1;
+      if ((await node.terminate("SIGKILL")) === "SIGKILL") killed += 1;
     }
     const ready = node.loggedSince(logLength).filter(({ msg }) => msg === "ready").length;
     node.launch();

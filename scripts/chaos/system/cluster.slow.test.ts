@@ -59,7 +59,7 @@ test("chaos on loopback: a restarted node gets its own network faults back, and 
   const first = await network.impair([{ from: "n1", to: "n2" }], { kind: "delay", ms: 10 });
   const second = await network.impair([{ from: "n1", to: "n3" }], { kind: "delay", ms: 20 });
   const n3 = cluster.node("n3");
-  await n3.end();
+  await n3.terminate();
   n3.launch();
   const faults = await eventually("n3 to get its fault again", async () => {
     const status = await cluster.status(n3).catch(() => null);

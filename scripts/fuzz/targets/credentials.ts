@@ -4,7 +4,10 @@ import { parseCredentials, RequestError, serializeCredentials } from "@quorate/c
 import { pemBlocks } from "@quorate/wire/net";
 import * as pki from "@quorate/wire/pki";
 import { revocationList } from "@quorate/testkit/outside-ca";
-import { crlPeriod, RevocationList } from "../../../packages/node/src/security/revocation-list.ts";
+import {
+  crlValidityPeriod,
+  RevocationList,
+} from "../../../packages/node/src/security/revocation-list.ts";
 import { repeatToSize } from "../amplifiers.ts";
 import { BYTE_MUTATIONS } from "../mutations.ts";
 import type { Amplifier, Mutation, Target } from "../target.ts";
@@ -82,7 +85,7 @@ function checkList(text: string, authority: X509Certificate): string {
   if (list === undefined) return "refused";
   const parsed = new RevocationList(list);
   const facts = [parsed.hasSerialOf(authority), parsed.hasIssuerNameOf(authority)];
-  return `ok ${crlPeriod(list) === null} ${facts.join(" ")} ${parsed.isSignedBy(authority)}`;
+  return `ok ${crlValidityPeriod(list) === null} ${facts.join(" ")} ${parsed.isSignedBy(authority)}`;
 }
 
 /** Changes the decoded bytes of one PEM block. */

@@ -9,7 +9,7 @@ import { DatabaseSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import type { SnapshotPoint } from "../../../packages/node/src/raft/index.ts";
 import {
-  findSnapshots,
+  findAndPruneSnapshots,
   openSnapshot,
 } from "../../../packages/node/src/storage/snapshot/find-snapshots.ts";
 import type { SqliteStorage } from "../../../packages/node/src/storage/index.ts";
@@ -278,9 +278,9 @@ export function snapshotFilesTarget(): Target {
       fs.writeFileSync(join(folder, "9-2.0.part"), input);
       try {
         const current = await openSnapshot(folder, POINT);
-        const { part } = await findSnapshots(folder, POINT, current);
+        const { partialFile } = await findAndPruneSnapshots(folder, POINT, current);
         const read = await readAll(current?.handle ?? null);
-        await part?.handle?.close();
+        await partialFile?.handle?.close();
         const isSame = Buffer.compare(read.subarray(HEADER_BYTES), CONTENT) === 0;
         assertProperty(isSame, () => "takes another content for the snapshot's");
         return "ok";
@@ -314,7 +314,7 @@ export function snapshotPiecesTarget(): Target {
     cost: { baseMs: 500 },
     check: async (input) => {
       const disk = new SnapshotDisk(folder, fail);
-      const store = new FileSnapshotStore(disk, { current: null, part: null });
+      const store = new FileSnapshotStore(disk, { current: null, partialFile: null });
       const receiver = store.receive(name, CONTENT.length);
       const random = new SeededRandom(`pieces of ${crc32(input)}`);
       for (let at = 0; at < input.length;) {
@@ -351,10 +351,10 @@ function computeSnapshotId(content: Uint8Array): string {
 async function checkPartialSnapshot(folder: string, input: Uint8Array): Promise<string> {
   fs.writeFileSync(join(folder, "9-2.0.part"), input);
   const nothing = { ...POINT, lastIncludedIndex: 0, lastIncludedTerm: 0 };
-  const { part } = await findSnapshots(folder, nothing, null);
-  if (part === null) return "no part";
-  await part.handle?.close();
-  const { storedBytes, totalBytes } = part;
+  const { partialFile } = await findAndPruneSnapshots(folder, nothing, null);
+  if (partialFile === null) return "no part";
+  await partialFile.handle?.close();
+  const { storedBytes, totalBytes } = partialFile;
   assertProperty(storedBytes >= 0 && storedBytes <= totalBytes, () => `resumes at ${storedBytes}`);
   assertProperty(Number.isSafeInteger(totalBytes), () => `resumes a part of ${totalBytes} bytes`);
   return "a part";

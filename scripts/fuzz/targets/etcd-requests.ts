@@ -10,7 +10,7 @@ import { JsonFraming } from "../../../packages/node/src/api/etcd/transport/encod
 import { MESSAGE_MAX_BYTES } from "../../../packages/node/src/api/etcd/transport/limits.ts";
 import {
   countFields,
-  malformed,
+  malformedRequestError,
 } from "../../../packages/node/src/api/etcd/transport/encoding/message-scan.ts";
 import { JSON_AMPLIFIERS } from "../amplifiers.ts";
 import { MIB } from "../cost.ts";
@@ -34,7 +34,7 @@ const decodeRequest: Decode = ({ request }, message) => {
   try {
     decoded = request.decode(message);
   } catch (cause) {
-    throw malformed("the decoder has refused it", cause);
+    throw malformedRequestError("the decoder has refused it", cause);
   }
   // If the two parsers read a message differently, the count would bound nothing.
   const found = countNestedMessages(request, decoded);

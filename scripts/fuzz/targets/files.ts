@@ -10,7 +10,11 @@ import { RecordedEpisodes } from "../../../packages/cli/src/playback/recorded-ep
 import { readRecording } from "../../../packages/cli/src/recording/recording-file.ts";
 import { CommandError } from "../../../packages/cli/src/shell/errors.ts";
 import { openSource } from "../../../packages/cli/src/transfer/import-source.ts";
-import { endLine, headLine, keyLine } from "../../../packages/cli/src/transfer/record-line.ts";
+import {
+  formatEndLine,
+  formatHeaderLine,
+  formatKeyLine,
+} from "../../../packages/cli/src/transfer/record-line.ts";
 import { simBackup } from "../../../packages/sim/src/founding/sim-backup.ts";
 import * as format from "../../../packages/wire/src/backup/backup-format.ts";
 import { JSON_AMPLIFIERS } from "../amplifiers.ts";
@@ -90,10 +94,10 @@ function inHeader<Rest>(
 export function importsTarget(): Target {
   const record = { createRevision: 2, modRevision: 3, version: 2, lease: null };
   const exported = [
-    headLine({ revision: 9, prefix: Buffer.of() }),
-    keyLine({ ...record, key: Buffer.from("a"), value: Buffer.from("1") }),
-    keyLine({ ...record, key: Buffer.from("b"), value: Buffer.of(0, 255), lease: "a0" }),
-    endLine(2),
+    formatHeaderLine({ revision: 9, prefix: Buffer.of() }),
+    formatKeyLine({ ...record, key: Buffer.from("a"), value: Buffer.from("1") }),
+    formatKeyLine({ ...record, key: Buffer.from("b"), value: Buffer.of(0, 255), lease: "a0" }),
+    formatEndLine(2),
   ].map((line) => line.trimEnd());
   const kv = { key: "YQ==", create_revision: 2, mod_revision: 2, version: 1, value: "MQ==" };
   const documents = [

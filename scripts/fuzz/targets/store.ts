@@ -68,7 +68,7 @@ function sampleCommands(): Uint8Array[] {
     ...sampleStoreCommands(key).map((command) => encodeCommand(command, envelope)),
     encodeCommand(
       { kind: "txn", transaction: { compare: [], success: [put], failure: [] } },
-      { ...envelope, session, allowsGuardedWrites: true },
+      { ...envelope, session, allowsCompactCasEncoding: true },
     ),
     ...sampleAccessCommands(key),
     // version 1, of a log from before there were sessions

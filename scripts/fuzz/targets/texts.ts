@@ -189,10 +189,10 @@ export function commandLineTarget(): Target {
           stdout: { write: (chunk) => (stdout += String(chunk)) },
           stderr: { write: (chunk) => (stderr += String(chunk)) },
           commandPrefix: "quorate",
-          script: "/nowhere/quorate",
+          scriptPath: "/nowhere/quorate",
           environment: { XDG_STATE_HOME: "/nowhere" },
           interrupts: {
-            claim: () => new AbortController().signal,
+            enableGracefulStop: () => new AbortController().signal,
             removeHandlers: () => undefined,
           },
         },

@@ -17,14 +17,14 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "newcomer-displaces-connected-member",
     file: CHECK,
-    find: "if (duplicate === undefined) break;",
+    find: "if (otherProcess === undefined) break;",
     replace: "break;",
   },
   {
     ...SIMULATED,
     name: "half-open-connection-counts-as-alive",
     file: CHECK,
-    find: "!(await duplicate.confirmAlive())",
+    find: "!(await otherProcess.confirmAlive())",
     replace: "false",
   },
   {
@@ -52,7 +52,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "copy-works-with-unaware-peers",
     file: `${NODE}/membership/handshakes.ts`,
-    find: "this.#node.participation.exclude(refusal.message);",
+    find: "this.#node.participation.excludeSelf(refusal.message);",
     replace: "void 0;",
   },
   {
@@ -66,7 +66,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "lost-entries-go-unnoticed",
     file: ACKNOWLEDGEMENTS,
-    find: "now.lastIndex >= requiredIndex",
+    find: "current.lastIndex >= requiredIndex",
     replace: "true",
   },
   {
@@ -80,8 +80,8 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "forked-lineages-exchange-messages",
     file: FORKS,
-    find: "const revision = findForkRevision(store, peer);",
-    replace: "const revision = null;",
+    find: "const forkRevision = findForkRevision(store, peer);",
+    replace: "const forkRevision = null;",
   },
   {
     ...SIMULATED,
@@ -101,7 +101,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "contradiction-is-a-crash",
     file: `${NODE}/driver/raft-driver.ts`,
-    find: "this.#onContradicted(error);",
+    find: "this.#onLogConflict(error);",
     replace: "throw error;",
   },
 ];
@@ -112,7 +112,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     ...UNIT,
     name: "lost-vote-goes-unnoticed",
     file: ACKNOWLEDGEMENTS,
-    find: "now.votedFor !== before.votedFor",
+    find: "current.votedFor !== acknowledged.votedFor",
     replace: "false",
   },
   {

@@ -6,7 +6,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 1,
     name: "vote-without-looking-at-the-log",
     file: "packages/node/src/raft/request-vote.ts",
-    find: "state.log.isUpToDate(last)",
+    find: "state.log.isUpToDate(candidateLastEntry)",
     replace: "true",
   },
   {
@@ -83,7 +83,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 12,
     name: "everybody-campaigns",
     file: "packages/node/src/raft/raft-state.ts",
-    find: "isVoter(one, this.nodeId)",
+    find: "isVoter(configuration, this.nodeId)",
     replace: "true",
   },
   {

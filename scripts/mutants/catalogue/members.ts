@@ -28,7 +28,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     name: "half-of-a-joint-commitment",
     file: "packages/node/src/raft/quorum.ts",
     find: "majorityValue(configuration.votersOutgoing, valueFor)",
-    replace: "current",
+    replace: "newVotersValue",
   },
   {
     rule: 32,

@@ -57,8 +57,8 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     ...AGE,
     name: "mirror-is-current-at-any-age",
     file: `${RECIPES}/mirror.ts`,
-    find: "CURRENT_MAX_AGE_MS = 6000",
-    replace: "CURRENT_MAX_AGE_MS = 6e8",
+    find: "FRESHNESS_LIMIT_MS = 6000",
+    replace: "FRESHNESS_LIMIT_MS = 6e8",
   },
   {
     ...AGE,
@@ -103,8 +103,8 @@ export const MIRROR_MUTANTS: readonly Mutant[] = [
     ...MIRROR,
     name: "mirror-trusts-a-revision-of-the-old-lineage",
     file: `${RECIPES}/mirror.ts`,
-    find: "this.#lineage === lineage && this.#revision >= wanted",
-    replace: "this.#revision >= wanted",
+    find: "this.#lineage === lineage && this.#revision >= targetRevision",
+    replace: "this.#revision >= targetRevision",
   },
   {
     ...MIRROR,

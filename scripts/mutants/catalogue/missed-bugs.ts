@@ -31,11 +31,11 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
     name: "storage-thread-misses-a-wake-up",
     file: "packages/node/src/storage/thread/thread-channel.ts",
     find:
-      "      Atomics.store(this.#words, IS_RECEIVING, 0);\n" +
-      "      if (Atomics.load(this.#words, SENT_COUNT) !== this.#takenCount) setImmediate(serve);\n",
+      "      Atomics.store(this.#controlWords, IS_POLLING_WORD, 0);\n" +
+      "      if (Atomics.load(this.#controlWords, SENT_COUNT_WORD) !== this.#takenCount) {\n        setImmediate(serve);\n      }\n",
     replace:
-      "      if (Atomics.load(this.#words, SENT_COUNT) !== this.#takenCount) setImmediate(serve);\n" +
-      "      Atomics.store(this.#words, IS_RECEIVING, 0);\n",
+      "      if (Atomics.load(this.#controlWords, SENT_COUNT_WORD) !== this.#takenCount) {\n        setImmediate(serve);\n      }\n" +
+      "      Atomics.store(this.#controlWords, IS_POLLING_WORD, 0);\n",
     test: "packages/node/test/storage/thread-channel.test.ts",
   },
 ];

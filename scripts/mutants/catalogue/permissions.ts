@@ -89,8 +89,8 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "watch-outlives-its-permission",
     file: "packages/node/src/api/native/client-watches.ts",
-    find: "const refusal = watch.recheck() ?? stuckRefusal;",
-    replace: "const refusal = stuckRefusal;",
+    find: "const refusal = watch.recheck() ?? laggingMemberRefusal;",
+    replace: "const refusal = laggingMemberRefusal;",
   },
 ];
 

@@ -11,7 +11,7 @@ export const RARE_INTERLEAVING_MUTANTS: readonly Mutant[] = [
     rule: 39,
     name: "members-outlive-the-log-that-a-snapshot-replaced",
     file: "packages/node/src/raft/install-snapshot.ts",
-    find: "state.configurations.cutFrom(1);",
+    find: "state.configurations.truncateFrom(1);",
     replace: "",
     test: TEST,
   },
@@ -20,11 +20,11 @@ export const RARE_INTERLEAVING_MUTANTS: readonly Mutant[] = [
     name: "reads-join-those-on-their-way",
     file: "packages/node/src/service/reads/read-requests.ts",
     find:
-      "      const batch = this.#batch;\n      this.#batch = [];\n" +
+      "      const batch = this.#readIndexWaiters;\n      this.#readIndexWaiters = [];\n" +
       "      progress.readIndex((outcome) => {\n",
     replace:
       "      progress.readIndex((outcome) => {\n" +
-      "        const batch = this.#batch;\n        this.#batch = [];\n",
+      "        const batch = this.#readIndexWaiters;\n        this.#readIndexWaiters = [];\n",
     test: TEST,
   },
   {

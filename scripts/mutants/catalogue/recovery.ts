@@ -9,7 +9,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "recovery-drops-the-uncommitted-tail",
-    file: "packages/node/src/recovery/copy-writer.ts",
+    file: "packages/node/src/recovery/recovery-backup-writer.ts",
     find: "store.apply(entry);",
     replace:
       "if (entry.index <= this.#options.sealedData.seal.log.commitIndex) store.apply(entry);",
@@ -35,7 +35,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "recovery-forgets-that-tls-is-required",
     file: "packages/node/src/server/await-membership.ts",
-    find: "{ ...options, flags: sealed.flags }",
+    find: "{ ...options, flags: sealed.securityFlags }",
     replace: "options",
     test: EMBEDDED,
   },

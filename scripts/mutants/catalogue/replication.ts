@@ -13,7 +13,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     rule: 16,
     name: "no-entry-at-the-start-of-a-term",
     file: "packages/node/src/raft/election.ts",
-    find: 'state.appendOwn("noop", new Uint8Array(0));',
+    find: 'state.appendAsLeader("noop", new Uint8Array(0));',
     replace: "",
   },
   {
@@ -55,7 +55,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     rule: 22,
     name: "looks-back-one-entry-at-a-time",
     file: "packages/node/src/raft/leader.ts",
-    find: "lastOfTerm === null ? conflictIndex : lastOfTerm + 1",
+    find: "lastIndexOfConflictTerm === null ? conflictIndex : lastIndexOfConflictTerm + 1",
     replace: "prevLogIndex",
   },
   {
@@ -76,15 +76,15 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     rule: 25,
     name: "sizes-are-not-checked",
     file: "packages/node/src/service/writes/write-requests.ts",
-    find: "!isValueSize(request.value.length)",
+    find: "!isValidValueSize(request.value.length)",
     replace: "false",
   },
   {
     rule: 26,
     name: "applies-what-is-not-committed",
     file: "packages/node/src/raft/raft-core.ts",
-    find: "rangeWithin(fromIndex, state.commitIndex",
-    replace: "rangeWithin(fromIndex, state.log.lastIndex",
+    find: "fromIndex,\n      state.commitIndex",
+    replace: "fromIndex,\n      state.log.lastIndex",
   },
   {
     rule: 27,

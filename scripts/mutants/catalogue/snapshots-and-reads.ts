@@ -83,7 +83,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 50,
     name: "repeats-take-effect",
     file: "packages/node/src/kv/client-commands.ts",
-    find: "sessions.keep(sessionId, serial, storedResult);",
+    find: "sessions.storeResponse(sessionId, serial, storedResult);",
     replace: "",
   },
   {

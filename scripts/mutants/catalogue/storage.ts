@@ -34,7 +34,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     rule: 58,
     name: "votes-below-its-floor",
     file: "packages/node/src/raft/request-vote.ts",
-    find: "isAsUpToDate(last, state.voteFloor)",
+    find: "isAsUpToDate(candidateLastEntry, state.voteFloor)",
     replace: "true",
   },
   {

@@ -110,7 +110,7 @@ const EXTRA_EDITS: readonly SourceEdit[] = [
   {
     name: "log-outlives-its-snapshot",
     file: "packages/node/src/raft/install-snapshot.ts",
-    find: "state.log.compactTo(Math.max(keepFrom, state.log.beforeFirst.index));",
+    find: "state.log.compactTo(Math.max(compactUpTo, state.log.beforeFirst.index));",
     replace: "",
   },
   {
@@ -122,15 +122,15 @@ const EXTRA_EDITS: readonly SourceEdit[] = [
   {
     name: "members-switch-directly",
     file: "packages/node/src/raft/membership.ts",
-    find: "changesVoters ? enterJoint",
-    replace: "false ? enterJoint",
+    find: "changesVoters\n    ? jointConfiguration",
+    replace: "false ? jointConfiguration",
   },
   {
     name: "new-leader-leaves-a-change-open",
     file: "packages/node/src/raft/membership.ts",
-    find: "appendConfiguration(state, leader, nonJoint(configuration, configuration));",
+    find: "appendConfiguration(state, leader, nonJointConfiguration(configuration, configuration));",
     replace:
-      "if (configurations.currentIndex > leader.noopIndex) appendConfiguration(state, leader, nonJoint(configuration, configuration));",
+      "if (configurations.currentIndex > leader.noopIndex) appendConfiguration(state, leader, nonJointConfiguration(configuration, configuration));",
   },
   {
     name: "named-leader-is-not-tried",
@@ -153,7 +153,7 @@ const EXTRA_EDITS: readonly SourceEdit[] = [
   {
     name: "watches-hear-nothing",
     file: "packages/node/src/server/node-assembly.ts",
-    find: "if (this.watches.applied()) this.#replyScheduler.schedule();",
+    find: "if (this.watches.onApplied()) this.#replyScheduler.schedule();",
     replace: "",
   },
   {

@@ -42,7 +42,7 @@ export const THIN_LINK_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "a-stalled-link-is-a-dead-leader",
-    file: "packages/node/src/driver/slow-links.ts",
+    file: "packages/node/src/driver/slow-link-timeouts.ts",
     find: "this.#core.peerDelayed(peer);",
     replace: ";",
     test,
@@ -50,7 +50,7 @@ export const THIN_LINK_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "transfers-do-not-wait-for-entries",
-    file: "packages/node/src/driver/slow-links.ts",
+    file: "packages/node/src/driver/slow-link-timeouts.ts",
     find: "const TRANSFER_ATTEMPTS_MAX = 30;",
     replace: "const TRANSFER_ATTEMPTS_MAX = 1;",
     test,

@@ -10,7 +10,7 @@ const TORN_SNAPSHOT: Mutant = {
   file: "packages/sim/src/applications/sim-application.ts",
   find: "await this.#pause();\n      yield",
   replace:
-    "const had = this.#ids.length; await this.#pause(); words.push(...this.#ids.slice(had)); yield",
+    "const had = this.#appliedCommandIds.length; await this.#pause(); unsavedFields.push(...this.#appliedCommandIds.slice(had)); yield",
   test: "scripts/simulate/proof/application-bugs.test.ts",
 };
 

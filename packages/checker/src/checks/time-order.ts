@@ -60,37 +60,37 @@ function checkRealTimeOrder(
   { positionOf, problem, tier, positionLabel }: OrderCheck,
 ): Violation | null {
   const { table, operations } = compiled;
-  let latestCalledOp = -1;
-  let latestCall = -Infinity;
-  for (const opId of orderByPosition(table, sortByCall(compiled, opIds), positionOf)) {
-    if ((table.endTime[opId] ?? Infinity) < latestCall) {
+  let latestCalledOpId = -1;
+  let latestCallTime = -Infinity;
+  for (const opId of orderByPosition(table, sortByCallTime(compiled, opIds), positionOf)) {
+    if ((table.endTime[opId] ?? Infinity) < latestCallTime) {
       const describe = (one: number): string => {
         const operation = operations[table.historyIndex[one] ?? -1];
         if (operation === undefined) return "";
         return `${operation.client}'s "${describeOperation(operation)}"`;
       };
       const explanation =
-        `${describe(opId)} ended at ${table.endTime[opId]}, before ${describe(latestCalledOp)} began at` +
-        ` ${table.callTime[latestCalledOp]}, yet its ${positionLabel} is ${positionOrRevision(compiled, opId, positionLabel)}, which comes after` +
-        ` ${positionOrRevision(compiled, latestCalledOp, positionLabel)}.`;
+        `${describe(opId)} ended at ${table.endTime[opId]}, before ${describe(latestCalledOpId)} began at` +
+        ` ${table.callTime[latestCalledOpId]}, yet its ${positionLabel} is ${positionOrRevision(compiled, opId, positionLabel)}, which comes after` +
+        ` ${positionOrRevision(compiled, latestCalledOpId, positionLabel)}.`;
       return createViolation(compiled, {
         tier,
         problem,
-        opIds: [opId, latestCalledOp],
+        opIds: [opId, latestCalledOpId],
         culprit: opId,
         explanation,
       });
     }
-    if ((table.callTime[opId] ?? 0) > latestCall) {
-      latestCall = table.callTime[opId] ?? 0;
-      latestCalledOp = opId;
+    if ((table.callTime[opId] ?? 0) > latestCallTime) {
+      latestCallTime = table.callTime[opId] ?? 0;
+      latestCalledOpId = opId;
     }
   }
   return null;
 }
 
 /** Sorts the operations of all keys by call time, which later breaks ties between equal positions. */
-function sortByCall({ table }: CompiledHistory, opIds: readonly number[]): readonly number[] {
+function sortByCallTime({ table }: CompiledHistory, opIds: readonly number[]): readonly number[] {
   const isSorted = opIds.every(
     (opId, at) =>
       at === 0 || (table.callTime[opIds[at - 1] ?? 0] ?? 0) <= (table.callTime[opId] ?? 0),

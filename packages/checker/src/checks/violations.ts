@@ -4,8 +4,8 @@ import type { Operation } from "../format/operation.ts";
 import type { Window } from "../search/smallest-window.ts";
 import {
   ABSENT,
-  ANYTHING,
-  aboveRevision,
+  UNKNOWN_VALUE,
+  unknownRevisionAbove,
   ACCESS_WRITE,
   ACCESS_MATCH,
   ACCESS_MISMATCH,
@@ -83,12 +83,12 @@ function keyIndexesOf({ table }: CompiledHistory, opId: number): number[] {
 function findWriters(compiled: CompiledHistory, opIds: readonly number[]): number[] {
   const { table, partitions } = compiled;
   const valueOf = (access: number): number => table.accessValue[access] ?? ABSENT;
-  const matchAccesses = opIds.flatMap((opId) => table.accessesOf(opId, ACCESS_MATCH));
-  const observedValues = new Set(matchAccesses.map(valueOf).filter((value) => value >= 0));
+  const observingAccesses = opIds.flatMap((opId) => table.accessesOf(opId, ACCESS_MATCH));
+  const observedValues = new Set(observingAccesses.map(valueOf).filter((value) => value >= 0));
   const givenOps = new Set(opIds);
-  const first = opIds[0] ?? 0;
+  const firstGivenOpId = opIds[0] ?? 0;
   const partition = partitions.find(
-    ({ firstOpId, endOpId }) => first >= firstOpId && first < endOpId,
+    ({ firstOpId, endOpId }) => firstGivenOpId >= firstOpId && firstGivenOpId < endOpId,
   );
   const writerOps: number[] = [];
   for (let opId = partition?.firstOpId ?? 0; opId < (partition?.endOpId ?? 0); opId++) {
@@ -117,11 +117,11 @@ function explainWindow(compiled: CompiledHistory, partition: Partition, window: 
     return `${clientName}'s ${culpritText} is impossible on its own: ${explainSingleOperation(compiled, partition, culprit)}.`;
   }
   const inWindow = longestOrder.filter((opId) => opIds.includes(opId));
-  const order = inWindow.map((opId) => describeOpById(compiled, opId));
+  const orderedOpTexts = inWindow.map((opId) => describeOpById(compiled, opId));
   const orderText =
-    order.length === 0
+    orderedOpTexts.length === 0
       ? "None of them can come first"
-      : `The longest valid order is: ${order.join("; ")}`;
+      : `The longest valid order is: ${orderedOpTexts.join("; ")}`;
   const finalState = describeFinalState(compiled, partition, window);
   return [
     `No order of these ${opIds.length} operations respects real time and explains every result.`,
@@ -142,18 +142,18 @@ function describeFinalState(
   const { table, keys } = compiled;
   const { firstKeyIndex, endKeyIndex } = partition;
   const values = window.isInitialStateUnknown
-    ? new Int32Array(endKeyIndex - firstKeyIndex).fill(ANYTHING)
+    ? new Int32Array(endKeyIndex - firstKeyIndex).fill(UNKNOWN_VALUE)
     : compiled.initialValues.slice(firstKeyIndex, endKeyIndex);
   const revisions = window.isInitialStateUnknown
-    ? new Int32Array(endKeyIndex - firstKeyIndex).fill(aboveRevision(0))
+    ? new Int32Array(endKeyIndex - firstKeyIndex).fill(unknownRevisionAbove(0))
     : compiled.initialRevisions.slice(firstKeyIndex, endKeyIndex);
   for (const opId of window.longestOrder) {
     if (!table.apply(opId, values, revisions, firstKeyIndex)) return "";
   }
   const keyIndexes = [...new Set(keyIndexesOf(compiled, window.culprit))].slice(0, 3);
   const descriptions = keyIndexes.flatMap((keyIndex) => {
-    const value = values[keyIndex - firstKeyIndex] ?? ANYTHING;
-    if (value === ANYTHING) return [];
+    const value = values[keyIndex - firstKeyIndex] ?? UNKNOWN_VALUE;
+    if (value === UNKNOWN_VALUE) return [];
     return `${describeBytes(keys[keyIndex] ?? "")} holds ${describeValue(compiled, partition, value)}`;
   });
   return descriptions.join(", ");
@@ -194,15 +194,19 @@ function explainSingleOperation(
   const operation = operations[table.historyIndex[opId] ?? -1];
   const isRead = operation?.op.kind === "get" && operation.outcome === "ok";
   if (!isRead) return "no state of its keys gives this result";
-  const failed = findFailedWriter(compiled, operation);
-  if (failed !== null) {
-    return `only ${failed.client} wrote that value, and was told that it had no effect`;
+  const failedWriter = findFailedWriter(compiled, operation);
+  if (failedWriter !== null) {
+    return `only ${failedWriter.client} wrote that value, and was told that it had no effect`;
   }
-  if (!isWritten(compiled, partition, opId)) return "no operation wrote that value";
+  if (!wasReadValueEverWritten(compiled, partition, opId)) return "no operation wrote that value";
   return "it ended before that value could have been written, or its revision is impossible";
 }
 
-function isWritten({ table }: CompiledHistory, partition: Partition, opId: number): boolean {
+function wasReadValueEverWritten(
+  { table }: CompiledHistory,
+  partition: Partition,
+  opId: number,
+): boolean {
   const value = table.accessValue[table.firstAccess[opId] ?? 0] ?? ABSENT;
   const end = table.firstAccess[partition.endOpId] ?? 0;
   for (let access = table.firstAccess[partition.firstOpId] ?? 0; access < end; access++) {

@@ -59,15 +59,15 @@ function findOverlap(compiled: CompiledHistory): Void | null {
  */
 function findSharedPosition(compiled: CompiledHistory): Void | null {
   const { table, operations } = compiled;
-  const writers = new Map<number, number>();
+  const writerByPosition = new Map<number, number>();
   /** For each log position that several writes share: the revisions of those writes. */
   const revisionsByPosition = new Map<number, Set<number>>();
   if (table.operationCount > 2 ** 23) return null;
   for (let opId = 0; opId < table.operationCount; opId++) {
     const position = table.position[opId] ?? -1;
     if (position === -1 || table.readOnly[opId] === 1) continue;
-    const otherWriter = writers.get(position);
-    writers.set(position, opId);
+    const otherWriter = writerByPosition.get(position);
+    writerByPosition.set(position, opId);
     if (otherWriter === undefined) continue;
     const revision = table.revision[opId] ?? NO_REVISION;
     const revisions =
@@ -93,16 +93,16 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
  * This is called a phantom read. The linearizability search would also reject such a read, but only
  * after trying every order.
  */
-export function findPhantom(compiled: CompiledHistory, partition: Partition): number {
+export function findPhantomRead(compiled: CompiledHistory, partition: Partition): number {
   const { table, operations } = compiled;
-  const { firstOpId, endOpId, firstValue } = partition;
+  const { firstOpId, endOpId, firstValueId } = partition;
   const isWritten = writtenValues(compiled, partition);
   const endAccess = table.firstAccess[endOpId] ?? 0;
   let opId = firstOpId;
   for (let access = table.firstAccess[firstOpId] ?? 0; access < endAccess; access++) {
     const value = table.accessValue[access] ?? -1;
     if (table.accessKind[access] !== ACCESS_MATCH || value < 0) continue;
-    if (isWritten[value - firstValue] === 1) continue;
+    if (isWritten[value - firstValueId] === 1) continue;
     while ((table.firstAccess[opId + 1] ?? 0) <= access) opId++;
     if (operations[table.historyIndex[opId] ?? -1]?.outcome === "ok") return opId;
   }
@@ -115,15 +115,17 @@ export function findPhantom(compiled: CompiledHistory, partition: Partition): nu
  */
 function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Array {
   const { table, initialValues } = compiled;
-  const { firstOpId, endOpId, firstKeyIndex, endKeyIndex, firstValue, endValue } = partition;
-  const isWritten = new Uint8Array(endValue - firstValue);
+  const { firstOpId, endOpId, firstKeyIndex, endKeyIndex, firstValueId, endValueId } = partition;
+  const isWritten = new Uint8Array(endValueId - firstValueId);
   for (const value of initialValues.subarray(firstKeyIndex, endKeyIndex)) {
-    if (value >= 0) isWritten[value - firstValue] = 1;
+    if (value >= 0) isWritten[value - firstValueId] = 1;
   }
   const endAccess = table.firstAccess[endOpId] ?? 0;
   for (let access = table.firstAccess[firstOpId] ?? 0; access < endAccess; access++) {
     const value = table.accessValue[access] ?? -1;
-    if (table.accessKind[access] === ACCESS_WRITE && value >= 0) isWritten[value - firstValue] = 1;
+    if (table.accessKind[access] === ACCESS_WRITE && value >= 0) {
+      isWritten[value - firstValueId] = 1;
+    }
   }
   return isWritten;
 }
@@ -144,8 +146,8 @@ export function findNonEmptyStart(
   const keyIndex = table.accessKeyIndex[table.firstAccess[phantomOpId] ?? 0];
   for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
     if ((table.endTime[opId] ?? Infinity) >= (table.callTime[phantomOpId] ?? 0)) continue;
-    const effects = table.accessesOf(opId, ACCESS_WRITE);
-    if (effects.some((access) => table.accessKeyIndex[access] === keyIndex)) return null;
+    const writeAccesses = table.accessesOf(opId, ACCESS_WRITE);
+    if (writeAccesses.some((access) => table.accessKeyIndex[access] === keyIndex)) return null;
   }
   if (findFailedWriter(compiled, operation) !== null) return null;
   const explanation =
@@ -163,12 +165,12 @@ export function findFailedWriter(
   read: Operation,
 ): Operation | null {
   if (read.op.kind !== "get" || read.outcome !== "ok" || !("value" in read.result)) return null;
-  const wanted = JSON.stringify([read.op.key, read.result.value]);
+  const readKeyAndValue = JSON.stringify([read.op.key, read.result.value]);
   const failedWrite = operations.find(
     ({ outcome, op }) =>
       outcome === "fail" &&
       (op.kind === "put" || op.kind === "cas") &&
-      JSON.stringify([op.key, op.value]) === wanted,
+      JSON.stringify([op.key, op.value]) === readKeyAndValue,
   );
   return failedWrite ?? null;
 }

@@ -33,7 +33,7 @@ interface Change {
   readonly source: Operation;
 }
 
-type OkWatch = Extract<Operation, { readonly outcome: "ok"; readonly op: WatchOperation }>;
+type SuccessfulWatch = Extract<Operation, { readonly outcome: "ok"; readonly op: WatchOperation }>;
 
 /**
  * Checks every stream against the store's revisions, which number the changes in order. Log
@@ -49,31 +49,31 @@ type OkWatch = Extract<Operation, { readonly outcome: "ok"; readonly op: WatchOp
  * A missed change that no reply or other stream reports cannot be detected.
  */
 export function findWatchViolation(history: History): WatchViolation | null {
-  const streams = history.operations.filter(isOkWatch);
+  const streams = history.operations.filter(isSuccessfulWatch);
   if (streams.length === 0) return null;
   for (const stream of streams) {
     const violation = checkStream(stream);
     if (violation !== null) return violation;
   }
-  const known = new KnownChanges();
-  for (const operation of history.operations) known.addReply(operation);
+  const knownChanges = new KnownChanges();
+  for (const operation of history.operations) knownChanges.addReply(operation);
   for (const stream of streams) {
-    const violation = known.addStream(stream);
+    const violation = knownChanges.addStream(stream);
     if (violation !== null) return violation;
   }
-  const written = earliestWriteTimes(history);
+  const writeRequestTimes = earliestWriteTimes(history);
   for (const stream of streams) {
-    const violation = findPhantomEvent(stream, written) ?? known.findGap(stream);
+    const violation = findPhantomEvent(stream, writeRequestTimes) ?? knownChanges.findGap(stream);
     if (violation !== null) return violation;
   }
   return null;
 }
 
-function isOkWatch(operation: Operation): operation is OkWatch {
+function isSuccessfulWatch(operation: Operation): operation is SuccessfulWatch {
   return operation.op.kind === "watch" && operation.outcome === "ok";
 }
 
-function eventsOf(stream: OkWatch): readonly WatchEvent[] {
+function eventsOf(stream: SuccessfulWatch): readonly WatchEvent[] {
   return (stream.result as WatchAnswer).events;
 }
 
@@ -99,30 +99,30 @@ function createViolation(
 }
 
 /** Finds violations that are evident from the stream alone. */
-function checkStream(stream: OkWatch): WatchViolation | null {
+function checkStream(stream: SuccessfulWatch): WatchViolation | null {
   const { op, client } = stream;
   let lastRevision = op.fromRevision;
   let keysAtRevision = new Set<string>();
   for (const event of eventsOf(stream)) {
-    const what = `${client}'s stream delivered ${describeEvent(event)}`;
+    const deliveryText = `${client}'s stream delivered ${describeEvent(event)}`;
     if (!isInRange(op, event.key)) {
       return createViolation(
         "watchPhantom",
         event,
         [stream],
-        `${what}, which is outside its range.`,
+        `${deliveryText}, which is outside its range.`,
       );
     }
     if (event.revision < lastRevision) {
-      const limit = lastRevision === op.fromRevision ? "was asked to start at" : "had reached";
-      const explanation = `${what} after it ${limit} revision ${lastRevision}.`;
+      const verbPhrase = lastRevision === op.fromRevision ? "was asked to start at" : "had reached";
+      const explanation = `${deliveryText} after it ${verbPhrase} revision ${lastRevision}.`;
       return createViolation("watchOrder", event, [stream], explanation);
     }
     if (event.revision > lastRevision) keysAtRevision = new Set();
     lastRevision = event.revision;
     const key = bytesIdentity(event.key);
     if (keysAtRevision.has(key)) {
-      return createViolation("watchDuplicate", event, [stream], `${what} twice.`);
+      return createViolation("watchDuplicate", event, [stream], `${deliveryText} twice.`);
     }
     keysAtRevision.add(key);
   }
@@ -131,13 +131,16 @@ function checkStream(stream: OkWatch): WatchViolation | null {
 
 /** Finds an event that no client had requested by the time the stream ended. */
 function findPhantomEvent(
-  stream: OkWatch,
-  written: ReadonlyMap<string, number>,
+  stream: SuccessfulWatch,
+  writeRequestTimes: ReadonlyMap<string, number>,
 ): WatchViolation | null {
   for (const event of eventsOf(stream)) {
-    const call = written.get(writeId(event.key, event.kind === "put" ? event.value : null));
-    if (call !== undefined && call <= stream.return) continue;
-    const why = call === undefined ? "which no client requested" : "before any client requested it";
+    const requestedAt = writeRequestTimes.get(
+      writeId(event.key, event.kind === "put" ? event.value : null),
+    );
+    if (requestedAt !== undefined && requestedAt <= stream.return) continue;
+    const why =
+      requestedAt === undefined ? "which no client requested" : "before any client requested it";
     const explanation = `${stream.client}'s stream delivered ${describeEvent(event)}, ${why}.`;
     return createViolation("watchPhantom", event, [stream], explanation);
   }
@@ -145,10 +148,10 @@ function findPhantomEvent(
 }
 
 function writeId(key: HistoryBytes, value: HistoryBytes | null | undefined): string {
-  const name = bytesIdentity(key);
-  const text = value === null || value === undefined ? "" : `=${bytesIdentity(value)}`;
+  const keyId = bytesIdentity(key);
+  const valueSuffix = value === null || value === undefined ? "" : `=${bytesIdentity(value)}`;
   // Prefix the length, because a key may contain any separator.
-  return `${name.length} ${name}${text}`;
+  return `${keyId.length} ${keyId}${valueSuffix}`;
 }
 
 /**
@@ -156,28 +159,28 @@ function writeId(key: HistoryBytes, value: HistoryBytes | null | undefined): str
  * which a client requested it.
  */
 function earliestWriteTimes({ header, operations }: History): ReadonlyMap<string, number> {
-  const written = new Map<string, number>();
-  const add = (key: HistoryBytes, value: HistoryBytes | null, call: number): void => {
-    const name = writeId(key, value);
-    written.set(name, Math.min(call, written.get(name) ?? Infinity));
+  const writeRequestTimes = new Map<string, number>();
+  const add = (key: HistoryBytes, value: HistoryBytes | null, requestedAt: number): void => {
+    const id = writeId(key, value);
+    writeRequestTimes.set(id, Math.min(requestedAt, writeRequestTimes.get(id) ?? Infinity));
   };
   for (const { key, value } of header.initial ?? []) add(key, value, -Infinity);
-  for (const { op, outcome, call } of operations) {
+  for (const { op, outcome, call: requestedAt } of operations) {
     if (outcome === "fail") continue;
-    if (op.kind === "put" || op.kind === "cas") add(op.key, op.value, call);
-    if (op.kind === "delete") add(op.key, null, call);
+    if (op.kind === "put" || op.kind === "cas") add(op.key, op.value, requestedAt);
+    if (op.kind === "delete") add(op.key, null, requestedAt);
     if (op.kind !== "txn") continue;
     for (const step of [...op.success, ...op.failure]) {
-      if (step.kind !== "get") add(step.key, step.kind === "put" ? step.value : null, call);
+      if (step.kind !== "get") add(step.key, step.kind === "put" ? step.value : null, requestedAt);
     }
   }
-  return written;
+  return writeRequestTimes;
 }
 
 /** The changes that replies and streams report, by revision and key. */
 class KnownChanges {
   readonly #changes = new Map<string, Change>();
-  #sorted: Change[] | null = null;
+  #changesInRevisionOrder: Change[] | null = null;
 
   addReply(operation: Operation): void {
     if (operation.outcome !== "ok") return;
@@ -185,24 +188,26 @@ class KnownChanges {
     switch (op.kind) {
       case "get": {
         const { value, revision } = result as GetAnswer;
-        if (value !== null) this.#record(op.key, value, revision, operation);
+        if (value !== null) this.#addIfAbsent(op.key, value, revision, operation);
         break;
       }
       case "range":
         for (const { key, value, revision } of (result as RangeAnswer).entries) {
-          this.#record(key, value, revision, operation);
+          this.#addIfAbsent(key, value, revision, operation);
         }
         break;
       case "put":
       case "cas": {
         const answer = result as WriteAnswer;
-        if (answer.applied !== false) this.#record(op.key, op.value, answer.revision, operation);
+        if (answer.applied !== false) {
+          this.#addIfAbsent(op.key, op.value, answer.revision, operation);
+        }
         break;
       }
       case "delete": {
         const answer = result as WriteAnswer;
         // Unless the reply says that the key existed, the delete may have changed nothing.
-        if (answer.deleted === true) this.#record(op.key, null, answer.revision, operation);
+        if (answer.deleted === true) this.#addIfAbsent(op.key, null, answer.revision, operation);
         break;
       }
       case "txn":
@@ -214,10 +219,10 @@ class KnownChanges {
   }
 
   /** Adds a stream's events. Returns the first that contradicts a known change. */
-  addStream(stream: OkWatch): WatchViolation | null {
+  addStream(stream: SuccessfulWatch): WatchViolation | null {
     for (const event of eventsOf(stream)) {
       const value = event.kind === "put" ? (event.value ?? null) : null;
-      const known = this.#record(event.key, value, event.revision, stream);
+      const known = this.#addIfAbsent(event.key, value, event.revision, stream);
       if (known === null || identityOf(known.value) === identityOf(value)) continue;
       const knownChangeText =
         known.value === null
@@ -231,17 +236,20 @@ class KnownChanges {
     return null;
   }
 
-  findGap(stream: OkWatch): WatchViolation | null {
+  findGap(stream: SuccessfulWatch): WatchViolation | null {
     const { op } = stream;
     const events = eventsOf(stream);
-    const through = (stream.result as WatchAnswer).throughRevision ?? events.at(-1)?.revision;
-    if (through === undefined) return null;
+    const throughRevision =
+      (stream.result as WatchAnswer).throughRevision ?? events.at(-1)?.revision;
+    if (throughRevision === undefined) return null;
     const delivered = new Set(events.map((event) => changeId(event.key, event.revision)));
-    this.#sorted ??= [...this.#changes.values()].sort((a, b) => a.revision - b.revision);
-    const sorted = this.#sorted;
-    for (let at = lowerBound(sorted, op.fromRevision); at < sorted.length; at++) {
+    this.#changesInRevisionOrder ??= [...this.#changes.values()].sort(
+      (a, b) => a.revision - b.revision,
+    );
+    const sorted = this.#changesInRevisionOrder;
+    for (let at = firstIndexFromRevision(sorted, op.fromRevision); at < sorted.length; at++) {
       const change = sorted[at];
-      if (change === undefined || change.revision > through) break;
+      if (change === undefined || change.revision > throughRevision) break;
       if (!isInRange(op, change.key) || delivered.has(changeId(change.key, change.revision))) {
         continue;
       }
@@ -250,7 +258,7 @@ class KnownChanges {
           ? `the delete of ${describeBytes(change.key)}`
           : `${describeBytes(change.key)} = ${describeBytes(change.value)}`;
       const explanation =
-        `${stream.client}'s stream from revision ${op.fromRevision} to ${through} skipped ${what}` +
+        `${stream.client}'s stream from revision ${op.fromRevision} to ${throughRevision} skipped ${what}` +
         ` at revision ${change.revision}, which ${change.source.client} observed.`;
       return createViolation("watchGap", change, [change.source, stream], explanation);
     }
@@ -262,32 +270,32 @@ class KnownChanges {
     if (operation.op.kind !== "txn" || revision === undefined) return;
     const lastChangeByKey = new Map<string, Pick<Change, "key" | "value">>();
     for (const [at, step] of (succeeded ? operation.op.success : operation.op.failure).entries()) {
-      const name = bytesIdentity(step.key);
-      if (step.kind === "put") lastChangeByKey.set(name, step);
-      if (step.kind !== "delete" || lastChangeByKey.get(name)?.value === null) continue;
+      const keyId = bytesIdentity(step.key);
+      if (step.kind === "put") lastChangeByKey.set(keyId, step);
+      if (step.kind !== "delete" || lastChangeByKey.get(keyId)?.value === null) continue;
       // A key that this transaction put and then deleted may be unchanged overall, so no change is
       // recorded for it.
-      const wasPutHere = lastChangeByKey.delete(name);
+      const wasPutHere = lastChangeByKey.delete(keyId);
       const existed = (results?.[at] as WriteAnswer | undefined)?.deleted === true;
-      if (existed && !wasPutHere) lastChangeByKey.set(name, { key: step.key, value: null });
+      if (existed && !wasPutHere) lastChangeByKey.set(keyId, { key: step.key, value: null });
     }
     for (const { key, value } of lastChangeByKey.values()) {
-      this.#record(key, value, revision, operation);
+      this.#addIfAbsent(key, value, revision, operation);
     }
   }
 
   /** Records a change, or returns the one already known for that key and revision. */
-  #record(
+  #addIfAbsent(
     key: HistoryBytes,
     value: HistoryBytes | null,
     revision: number | undefined,
     source: Operation,
   ): Change | null {
     if (revision === undefined || revision === 0) return null;
-    const name = changeId(key, revision);
-    const known = this.#changes.get(name);
+    const id = changeId(key, revision);
+    const known = this.#changes.get(id);
     if (known !== undefined) return known;
-    this.#changes.set(name, { key, value, revision, source });
+    this.#changes.set(id, { key, value, revision, source });
     return null;
   }
 }
@@ -300,6 +308,6 @@ function identityOf(value: HistoryBytes | null): string | null {
   return value === null ? null : bytesIdentity(value);
 }
 
-function lowerBound(sorted: readonly Change[], revision: number): number {
+function firstIndexFromRevision(sorted: readonly Change[], revision: number): number {
   return countWhile(sorted, (change) => change.revision < revision);
 }

@@ -1,4 +1,4 @@
-import { isLeftOut } from "../model/bound-indeterminate.ts";
+import { isExcludedFromSearch } from "../model/bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import { Replay } from "../model/replay.ts";
 import type { OperationTable } from "../model/operation-table.ts";
@@ -25,7 +25,7 @@ export type WitnessOutcome =
  * read without a position is inserted at the first point where it is valid. A write without a
  * position is inserted just before an operation that depends on it.
  */
-export function checkWitness(
+export function replayRecordedOrder(
   compiled: CompiledHistory,
   partition: Partition,
   positionOf: PositionOf,
@@ -35,7 +35,7 @@ export function checkWitness(
   const unpositionedReads: number[] = [];
   const unpositionedWrites: number[] = [];
   for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
-    if (isLeftOut(table, opId)) continue;
+    if (isExcludedFromSearch(table, opId)) continue;
     if (positionOf(opId) !== -1) positioned.push(opId);
     else if (table.readOnly[opId] === 1) unpositionedReads.push(opId);
     else unpositionedWrites.push(opId);
@@ -70,8 +70,11 @@ export function orderByPosition(
 /** Whether two adjacent writes share a position and are out of revision order. */
 function isMisorderedTie(table: OperationTable, first: number, second: number): boolean {
   const areBothWrites = table.readOnly[first] === 0 && table.readOnly[second] === 0;
-  const [position, next] = [table.position[first] ?? -1, table.position[second] ?? -1];
-  const isShared = position === next && position !== -1;
+  const [firstPosition, secondPosition] = [
+    table.position[first] ?? -1,
+    table.position[second] ?? -1,
+  ];
+  const isShared = firstPosition === secondPosition && firstPosition !== -1;
   return areBothWrites && isShared && (table.revision[first] ?? 0) > (table.revision[second] ?? 0);
 }
 
@@ -90,24 +93,24 @@ function sortByPosition(
   opIds: readonly number[],
   positionOf: PositionOf,
 ): readonly number[] {
-  let greatest = 0;
-  let last = -1;
+  let maxSortKey = 0;
+  let previousSortKey = -1;
   let isSorted = true;
-  const keys = Float64Array.from(opIds, (opId) => {
+  const sortKeys = Float64Array.from(opIds, (opId) => {
     const key = positionOf(opId) * 2 + (table.readOnly[opId] ?? 0);
-    if (key < last) isSorted = false;
-    greatest = Math.max(greatest, key);
-    return (last = key);
+    if (key < previousSortKey) isSorted = false;
+    maxSortKey = Math.max(maxSortKey, key);
+    return (previousSortKey = key);
   });
   if (isSorted) return opIds;
   // Sorting numbers is much faster than using a comparator, so pack the index into the key.
   const { length } = opIds;
-  if ((greatest + 1) * length > Number.MAX_SAFE_INTEGER) {
-    const indexes = Array.from(keys, (_, index) => index);
-    indexes.sort((a, b) => (keys[a] ?? 0) - (keys[b] ?? 0));
+  if ((maxSortKey + 1) * length > Number.MAX_SAFE_INTEGER) {
+    const indexes = Array.from(sortKeys, (_, index) => index);
+    indexes.sort((a, b) => (sortKeys[a] ?? 0) - (sortKeys[b] ?? 0));
     return indexes.map((index) => opIds[index] ?? 0);
   }
-  const packed = keys.map((key, index) => key * length + index).sort();
+  const packed = sortKeys.map((key, index) => key * length + index).sort();
   return Array.from(packed, (key) => opIds[key % length] ?? 0);
 }
 

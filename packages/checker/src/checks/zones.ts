@@ -1,5 +1,5 @@
 import { countWhile } from "../model/binary-search.ts";
-import { isLeftOut } from "../model/bound-indeterminate.ts";
+import { isExcludedFromSearch } from "../model/bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import type { OperationTable } from "../model/operation-table.ts";
 import { ABSENT, NO_REVISION, ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-table.ts";
@@ -69,7 +69,7 @@ function findConflict(zones: readonly Zone[]): readonly [Zone, Zone] | null {
   }
   for (const zone of zones) {
     if (zone.firstEnd < zone.lastCall) continue;
-    const enclosing = lastBefore(forward, zone.lastCall);
+    const enclosing = lastZoneStartingBefore(forward, zone.lastCall);
     if (enclosing !== undefined && zone.firstEnd < enclosing.lastCall) return [enclosing, zone];
   }
   return null;
@@ -79,29 +79,29 @@ function findConflict(zones: readonly Zone[]): readonly [Zone, Zone] | null {
  * The last forward zone that starts before `time`. Forward zones do not overlap here, so no other
  * zone in `forward` can contain `time`.
  */
-function lastBefore(forward: readonly Zone[], time: number): Zone | undefined {
+function lastZoneStartingBefore(forward: readonly Zone[], time: number): Zone | undefined {
   return forward[countWhile(forward, (zone) => zone.firstEnd < time) - 1];
 }
 
 /** Returns null if the key has anything other than reads and puts of unique values. */
 function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | null {
   const { table, initialValues } = compiled;
-  const { firstOpId, endOpId, firstValue, endValue, firstKeyIndex, endKeyIndex } = partition;
+  const { firstOpId, endOpId, firstValueId, endValueId, firstKeyIndex, endKeyIndex } = partition;
   if (endKeyIndex - firstKeyIndex !== 1) return null;
   const zones: (Zone | undefined)[] = [];
-  const absentZoneIndex = endValue - firstValue;
+  const absentZoneIndex = endValueId - firstValueId;
   const initial = initialValues[firstKeyIndex] ?? ABSENT;
-  zones[initial === ABSENT ? absentZoneIndex : initial - firstValue] = {
+  zones[initial === ABSENT ? absentZoneIndex : initial - firstValueId] = {
     ...newZone(),
     firstEnd: -Infinity,
     writer: INITIAL_WRITER,
   };
   for (let opId = firstOpId; opId < endOpId; opId++) {
-    if (isLeftOut(table, opId)) continue;
+    if (isExcludedFromSearch(table, opId)) continue;
     if (!isSimpleReadOrWrite(table, opId)) return null;
     const value = table.accessValue[table.firstAccess[opId] ?? 0] ?? 0;
-    const zone = (zones[value === ABSENT ? absentZoneIndex : value - firstValue] ??= newZone());
-    if (!extend(zone, table, opId)) return null;
+    const zone = (zones[value === ABSENT ? absentZoneIndex : value - firstValueId] ??= newZone());
+    if (!tryAddToZone(zone, table, opId)) return null;
   }
   return zones.filter((zone) => zone !== undefined);
 }
@@ -112,7 +112,7 @@ function newZone(): Zone {
 }
 
 /** Adds an operation to a zone. Returns false for a second writer of the value, or a delete. */
-function extend(zone: Zone, table: OperationTable, opId: number): boolean {
+function tryAddToZone(zone: Zone, table: OperationTable, opId: number): boolean {
   const access = table.firstAccess[opId] ?? 0;
   if (table.accessKind[access] === ACCESS_WRITE) {
     if (zone.writer !== NO_OP_ID || (table.accessValue[access] ?? 0) < 0) return false;

@@ -5,7 +5,7 @@ import { readOperation } from "./parse-operation.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const NO_HEADER: HistoryHeader = { history: 1 };
+const DEFAULT_HEADER: HistoryHeader = { history: 1 };
 
 /**
  * Parses a history from NDJSON lines: an optional header, then operations in any order. Skips blank
@@ -15,15 +15,15 @@ export async function parseHistory(
   lines: AsyncIterable<string> | Iterable<string>,
 ): Promise<History> {
   const operations: Operation[] = [];
-  let header = NO_HEADER;
-  let line = 0;
+  let header = DEFAULT_HEADER;
+  let lineNumber = 0;
   let isFirst = true;
   for await (const text of lines) {
-    line++;
+    lineNumber++;
     if (text === "" || text.trim() === "") continue;
-    const reader = new FieldReader(line);
+    const reader = new FieldReader(lineNumber);
     // Files saved on Windows may start with a byte-order mark, which JSON does not allow.
-    const fields = parseLine(reader, line === 1 ? text.replace(/^\ufeff/u, "") : text);
+    const fields = parseLine(reader, lineNumber === 1 ? text.replace(/^\ufeff/u, "") : text);
     if (isFirst && "history" in fields) header = readHeader(reader, fields);
     else operations.push(readOperation(reader, fields));
     isFirst = false;
@@ -55,11 +55,11 @@ function readHeader(reader: FieldReader, fields: Fields): HistoryHeader {
     ...(note === undefined ? {} : { note: reader.text(note, "note") }),
     ...(initial === undefined
       ? {}
-      : { initial: entries.map((entry, at) => readInitial(reader, entry, `initial[${at}]`)) }),
+      : { initial: entries.map((entry, at) => readInitialEntry(reader, entry, `initial[${at}]`)) }),
   };
 }
 
-function readInitial(reader: FieldReader, value: unknown, path: string): InitialEntry {
+function readInitialEntry(reader: FieldReader, value: unknown, path: string): InitialEntry {
   const entry = reader.object(value, path);
   reader.allowOnly(entry, ["key", "value", "revision"], path);
   const key = reader.bytes(entry["key"], `${path}.key`);

@@ -28,20 +28,22 @@ export function readOperation(reader: FieldReader, fields: Fields): Operation {
   if (outcome === "info") {
     return { client, call, op, outcome, ...readOptionalReturn(reader, fields) } as Operation;
   }
-  const end = reader.time(fields["return"], "return");
-  if (end < call) reader.fail("return", "must not be before the call", "badTime");
-  if (outcome === "fail") return { client, call, return: end, op, outcome } as Operation;
+  const returnTime = reader.time(fields["return"], "return");
+  if (returnTime < call) reader.fail("return", "must not be before the call", "badTime");
+  if (outcome === "fail") return { client, call, return: returnTime, op, outcome } as Operation;
   if (outcome !== "ok") reader.fail("outcome", "must be ok, fail or info");
   const result = readAnswer(reader, op, reader.object(fields["result"], "result"));
-  const operation = { client, call, return: end, op, outcome, result };
+  const operation = { client, call, return: returnTime, op, outcome, result };
   const { index } = fields as { readonly index?: unknown };
   if (index === undefined) return operation as Operation;
   return { ...operation, index: reader.count(index, "index") } as Operation;
 }
 
 function readOptionalReturn(reader: FieldReader, fields: Fields): { readonly return?: number } {
-  const end = fields["return"];
-  return end === undefined || end === null ? {} : { return: reader.time(end, "return") };
+  const returnTime = fields["return"];
+  return returnTime === undefined || returnTime === null
+    ? {}
+    : { return: reader.time(returnTime, "return") };
 }
 
 function readBody(reader: FieldReader, value: unknown): HistoryOperationBody {
@@ -114,15 +116,15 @@ function readRange(reader: FieldReader, op: Fields): HistoryOperationBody {
 function readTransaction(reader: FieldReader, op: Fields): HistoryOperationBody {
   reader.allowOnly(op, ["kind", "compares", "success", "failure"], "op");
   const compares = reader.list(op["compares"] ?? [], "op.compares");
-  const steps = (branch: string): TransactionStep[] =>
+  const readBranch = (branch: string): TransactionStep[] =>
     reader
       .list(op[branch] ?? [], `op.${branch}`)
       .map((step, at) => readStep(reader, step, `op.${branch}[${at}]`));
   return {
     kind: "txn",
     compares: compares.map((compare, at) => readCompare(reader, compare, `op.compares[${at}]`)),
-    success: steps("success"),
-    failure: steps("failure"),
+    success: readBranch("success"),
+    failure: readBranch("failure"),
   };
 }
 
@@ -238,9 +240,9 @@ function readWatchAnswer(reader: FieldReader, result: Fields): object {
   const events = reader
     .list(result["events"], "result.events")
     .map((event, at) => readEvent(reader, event, `result.events[${at}]`));
-  const through = result["throughRevision"];
-  if (through === undefined) return { events };
-  return { events, throughRevision: reader.count(through, "result.throughRevision") };
+  const throughRevision = result["throughRevision"];
+  if (throughRevision === undefined) return { events };
+  return { events, throughRevision: reader.count(throughRevision, "result.throughRevision") };
 }
 
 function readEvent(reader: FieldReader, value: unknown, path: string): WatchEvent {

@@ -32,10 +32,10 @@ export function boundIndeterminateWrites(compiled: CompiledHistory, partition: P
     if (table.required[opId] === 0) indeterminate.push(opId);
   }
   if (indeterminate.length === 0) return;
-  const use = collectValueUsage(compiled, partition);
+  const usage = collectValueUsage(compiled, partition);
   for (const opId of indeterminate) {
-    const end = latestEffectTime(table, opId, partition, use);
-    if (end === Infinity || !isOtherBranchUnobserved(table, opId, partition, use)) continue;
+    const end = latestEffectTime(table, opId, partition, usage);
+    if (end === Infinity || !isOtherBranchUnobserved(table, opId, partition, usage)) continue;
     table.required[opId] = 1;
     table.endTime[opId] = Math.max(end, table.callTime[opId] ?? 0);
   }
@@ -44,7 +44,7 @@ export function boundIndeterminateWrites(compiled: CompiledHistory, partition: P
     const tookOtherBranch = otherBranch !== -1 && table.required[otherBranch] === 1;
     if (
       table.required[opId] === 0 &&
-      (tookOtherBranch || isUnobserved(table, opId, partition, use))
+      (tookOtherBranch || hasOnlyUnobservedWrites(table, opId, partition, usage))
     ) {
       // An end before the call marks the operation as left out of every search.
       table.endTime[opId] = -Infinity;
@@ -53,7 +53,7 @@ export function boundIndeterminateWrites(compiled: CompiledHistory, partition: P
 }
 
 /** Whether the operation is left out of every search. */
-export function isLeftOut(table: OperationTable, opId: number): boolean {
+export function isExcludedFromSearch(table: OperationTable, opId: number): boolean {
   return table.endTime[opId] === -Infinity;
 }
 
@@ -61,37 +61,37 @@ function collectValueUsage(
   { table, initialValues }: CompiledHistory,
   partition: Partition,
 ): ValueUsage {
-  const { firstValue, endValue, firstKeyIndex, endKeyIndex } = partition;
-  const use: ValueUsage = {
-    writerCounts: new Int32Array(endValue - firstValue),
-    firstReadEnd: new Float64Array(endValue - firstValue).fill(Infinity),
+  const { firstValueId, endValueId, firstKeyIndex, endKeyIndex } = partition;
+  const usage: ValueUsage = {
+    writerCounts: new Int32Array(endValueId - firstValueId),
+    firstReadEnd: new Float64Array(endValueId - firstValueId).fill(Infinity),
     anyWriteMatters: new Uint8Array(endKeyIndex - firstKeyIndex),
     isReadAsAbsent: new Uint8Array(endKeyIndex - firstKeyIndex),
   };
   for (let keyIndex = firstKeyIndex; keyIndex < endKeyIndex; keyIndex++) {
     const value = initialValues[keyIndex] ?? ABSENT;
-    if (value >= 0) use.writerCounts[value - firstValue] = 1;
+    if (value >= 0) usage.writerCounts[value - firstValueId] = 1;
   }
   for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
-    recordRange(table, opId, use, firstKeyIndex);
+    recordRangeRead(table, opId, usage, firstKeyIndex);
     const end = table.firstAccess[opId + 1] ?? 0;
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
-      recordAccess(table, opId, access, { use, partition });
+      recordAccess(table, opId, access, { use: usage, partition });
     }
   }
-  return use;
+  return usage;
 }
 
-function recordRange(
+function recordRangeRead(
   table: OperationTable,
   opId: number,
-  use: ValueUsage,
+  usage: ValueUsage,
   firstKeyIndex: number,
 ): void {
   const from = table.rangeFrom[opId] ?? -1;
   if (from === -1) return;
   for (let keyIndex = from; keyIndex < (table.rangeTo[opId] ?? 0); keyIndex++) {
-    use.isReadAsAbsent[keyIndex - firstKeyIndex] = 1;
+    usage.isReadAsAbsent[keyIndex - firstKeyIndex] = 1;
   }
 }
 
@@ -99,28 +99,28 @@ function recordAccess(
   table: OperationTable,
   opId: number,
   access: number,
-  { use, partition }: { readonly use: ValueUsage; readonly partition: Partition },
+  { use: usage, partition }: { readonly use: ValueUsage; readonly partition: Partition },
 ): void {
   const keyIndex = (table.accessKeyIndex[access] ?? 0) - partition.firstKeyIndex;
   const value = table.accessValue[access] ?? 0;
-  const at = value - partition.firstValue;
+  const valueIndex = value - partition.firstValueId;
   switch (table.accessKind[access]) {
     case ACCESS_WRITE:
-      if (value >= 0) use.writerCounts[at] = (use.writerCounts[at] ?? 0) + 1;
+      if (value >= 0) usage.writerCounts[valueIndex] = (usage.writerCounts[valueIndex] ?? 0) + 1;
       break;
     case ACCESS_MISMATCH:
-      use.anyWriteMatters[keyIndex] = 1;
+      usage.anyWriteMatters[keyIndex] = 1;
       break;
     case ACCESS_MATCH:
-      if (value === PRESENT) use.anyWriteMatters[keyIndex] = 1;
-      if (value === ABSENT) use.isReadAsAbsent[keyIndex] = 1;
+      if (value === PRESENT) usage.anyWriteMatters[keyIndex] = 1;
+      if (value === ABSENT) usage.isReadAsAbsent[keyIndex] = 1;
       // This operation's own outcome is unknown, so it may or may not have observed the value. It
       // therefore proves nothing about when the value was written. But it may depend on a write to
       // this key, so no such write may be dropped.
-      if (value >= 0 && table.required[opId] === 0) use.anyWriteMatters[keyIndex] = 1;
+      if (value >= 0 && table.required[opId] === 0) usage.anyWriteMatters[keyIndex] = 1;
       if (value >= 0 && table.required[opId] === 1) {
-        use.firstReadEnd[at] = Math.min(
-          use.firstReadEnd[at] ?? Infinity,
+        usage.firstReadEnd[valueIndex] = Math.min(
+          usage.firstReadEnd[valueIndex] ?? Infinity,
           table.endTime[opId] ?? Infinity,
         );
       }
@@ -135,17 +135,21 @@ function latestEffectTime(
   table: OperationTable,
   opId: number,
   partition: Partition,
-  use: ValueUsage,
+  usage: ValueUsage,
 ): number {
   let latestTime = Infinity;
   const end = table.firstAccess[opId + 1] ?? 0;
   for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
     const value = table.accessValue[access] ?? 0;
-    const at = value - partition.firstValue;
-    if (table.accessKind[access] !== ACCESS_WRITE || value < 0 || use.writerCounts[at] !== 1) {
+    const valueIndex = value - partition.firstValueId;
+    if (
+      table.accessKind[access] !== ACCESS_WRITE ||
+      value < 0 ||
+      usage.writerCounts[valueIndex] !== 1
+    ) {
       continue;
     }
-    latestTime = Math.min(latestTime, use.firstReadEnd[at] ?? Infinity);
+    latestTime = Math.min(latestTime, usage.firstReadEnd[valueIndex] ?? Infinity);
   }
   return latestTime;
 }
@@ -158,27 +162,29 @@ function isOtherBranchUnobserved(
   table: OperationTable,
   opId: number,
   partition: Partition,
-  use: ValueUsage,
+  usage: ValueUsage,
 ): boolean {
   const otherBranch = table.otherBranch[opId] ?? -1;
-  return otherBranch === -1 || latestEffectTime(table, otherBranch, partition, use) === Infinity;
+  return otherBranch === -1 || latestEffectTime(table, otherBranch, partition, usage) === Infinity;
 }
 
-function isUnobserved(
+function hasOnlyUnobservedWrites(
   table: OperationTable,
   opId: number,
   partition: Partition,
-  use: ValueUsage,
+  usage: ValueUsage,
 ): boolean {
   const end = table.firstAccess[opId + 1] ?? 0;
   for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
     if (table.accessKind[access] !== ACCESS_WRITE) continue;
     const value = table.accessValue[access] ?? 0;
-    const at = value - partition.firstValue;
+    const valueIndex = value - partition.firstValueId;
     const keyIndex = (table.accessKeyIndex[access] ?? 0) - partition.firstKeyIndex;
-    if (use.anyWriteMatters[keyIndex] === 1) return false;
+    if (usage.anyWriteMatters[keyIndex] === 1) return false;
     const isValueRead =
-      value === ABSENT ? use.isReadAsAbsent[keyIndex] === 1 : use.firstReadEnd[at] !== Infinity;
+      value === ABSENT
+        ? usage.isReadAsAbsent[keyIndex] === 1
+        : usage.firstReadEnd[valueIndex] !== Infinity;
     if (isValueRead) return false;
   }
   return true;

@@ -4,7 +4,7 @@ import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { KeyGroups } from "./key-groups.ts";
 import type { GetAnswer, History, Operation, WriteAnswer } from "../format/operation.ts";
 import { TableBuilder } from "./table-builder.ts";
-import { ABSENT, aboveRevision, OperationTable } from "./operation-table.ts";
+import { ABSENT, unknownRevisionAbove, OperationTable } from "./operation-table.ts";
 import type { HistoryCounts } from "../format/verdict.ts";
 
 /**
@@ -23,7 +23,7 @@ function needsOrdering(operation: Operation): boolean {
  * partition can then be checked alone.
  */
 export function compileHistory({ header, operations }: History): CompiledHistory {
-  const indexesByCallTime = orderByCall(operations);
+  const indexesByCallTime = sortIndexesByCallTime(operations);
   const groups = new KeyGroups();
   const initial = header.initial ?? [];
   for (const { key } of initial) groups.addKey(key);
@@ -33,15 +33,15 @@ export function compileHistory({ header, operations }: History): CompiledHistory
   const table = new OperationTable();
   const builder = new TableBuilder(table, groups, rankOf);
   const initialValues = new Int32Array(groups.keys.length).fill(ABSENT);
-  const initialRevisions = new Int32Array(groups.keys.length).fill(aboveRevision(0));
+  const initialRevisions = new Int32Array(groups.keys.length).fill(unknownRevisionAbove(0));
   const initialByKeyIndex = new Map(initial.map((entry) => [groups.keyIndexOf(entry.key), entry]));
   const partitions: Partition[] = [];
-  const buckets = groupOperations(operations, indexesByCallTime, groups);
-  buckets.forEach((bucket, group) => {
+  const operationsByGroup = groupOperations(operations, indexesByCallTime, groups);
+  operationsByGroup.forEach((historyIndexes, group) => {
     const firstOpId = table.operationCount;
-    const firstValue = builder.values;
-    const firstKeyIndex = groups.firstKeyIndex[group] ?? 0;
-    const endKeyIndex = groups.firstKeyIndex[group + 1] ?? 0;
+    const firstValueId = builder.distinctValueCount;
+    const firstKeyIndex = groups.groupStartIndexes[group] ?? 0;
+    const endKeyIndex = groups.groupStartIndexes[group + 1] ?? 0;
     for (
       let keyIndex = firstKeyIndex;
       keyIndex < endKeyIndex && initialByKeyIndex.size > 0;
@@ -52,12 +52,16 @@ export function compileHistory({ header, operations }: History): CompiledHistory
       initialValues[keyIndex] = builder.internValue(keyIndex, entry.value);
       if (entry.revision !== undefined) initialRevisions[keyIndex] = rankOf(entry.revision);
     }
-    for (const historyIndex of bucket) {
+    for (const historyIndex of historyIndexes) {
       const operation = operations[historyIndex];
       if (operation !== undefined) builder.add(operation, historyIndex);
     }
-    const ends = { endOpId: table.operationCount, endKeyIndex, endValue: builder.values };
-    partitions.push({ firstOpId, firstKeyIndex, firstValue, ...ends });
+    const endBounds = {
+      endOpId: table.operationCount,
+      endKeyIndex,
+      endValueId: builder.distinctValueCount,
+    };
+    partitions.push({ firstOpId, firstKeyIndex, firstValueId, ...endBounds });
   });
   const compiled: CompiledHistory = {
     operations,
@@ -66,7 +70,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
     keys: groups.keys,
     initialValues,
     initialRevisions,
-    values: builder.values,
+    valueCount: builder.distinctValueCount,
     indexesByCallTime,
     counts: countOperations(operations, groups, partitions),
     rankOf,
@@ -75,18 +79,18 @@ export function compileHistory({ header, operations }: History): CompiledHistory
   return compiled;
 }
 
-function orderByCall(operations: readonly Operation[]): number[] {
+function sortIndexesByCallTime(operations: readonly Operation[]): number[] {
   const order = operations.map((_, historyIndex) => historyIndex);
   let isSorted = true;
-  let last = -Infinity;
+  let previousCallTime = -Infinity;
   for (const { call } of operations) {
-    if (call < last) isSorted = false;
-    last = call;
+    if (call < previousCallTime) isSorted = false;
+    previousCallTime = call;
   }
   if (isSorted) return order;
-  const calls = Float64Array.from(operations, (operation) => operation.call);
+  const callTimes = Float64Array.from(operations, (operation) => operation.call);
   // The sort is stable, so equal call times keep their order in the history.
-  return order.sort((a, b) => (calls[a] ?? 0) - (calls[b] ?? 0));
+  return order.sort((a, b) => (callTimes[a] ?? 0) - (callTimes[b] ?? 0));
 }
 
 /** The operations of each group of keys, in the order of their calls. */
@@ -95,14 +99,16 @@ function groupOperations(
   indexesByCallTime: readonly number[],
   groups: KeyGroups,
 ): number[][] {
-  const buckets: number[][] = groups.firstKeyIndex.slice(1).map(() => []);
+  const operationsByGroup: number[][] = groups.groupStartIndexes.slice(1).map(() => []);
   for (const historyIndex of indexesByCallTime) {
     const operation = operations[historyIndex];
     if (operation === undefined || !needsOrdering(operation)) continue;
     const keyIndex = keyIndexOfOperation(operation, groups);
-    if (keyIndex !== -1) buckets[groups.groupByKeyIndex[keyIndex] ?? 0]?.push(historyIndex);
+    if (keyIndex !== -1) {
+      operationsByGroup[groups.groupByKeyIndex[keyIndex] ?? 0]?.push(historyIndex);
+    }
   }
-  return buckets;
+  return operationsByGroup;
 }
 
 /**

@@ -11,9 +11,9 @@ export interface Partition {
   readonly endOpId: number;
   readonly firstKeyIndex: number;
   readonly endKeyIndex: number;
-  /** Each distinct value has a numeric ID. This partition's IDs are in [`firstValue`, `endValue`). */
-  readonly firstValue: number;
-  readonly endValue: number;
+  /** Each distinct value has a numeric ID. This partition's IDs are in [`firstValueId`, `endValueId`). */
+  readonly firstValueId: number;
+  readonly endValueId: number;
 }
 
 /**
@@ -30,7 +30,7 @@ export interface CompiledHistory {
   readonly initialValues: Int32Array;
   readonly initialRevisions: Int32Array;
   /** The number of distinct values. */
-  readonly values: number;
+  readonly valueCount: number;
   /** The indexes of all operations, sorted by call time. */
   readonly indexesByCallTime: readonly number[];
   readonly counts: HistoryCounts;

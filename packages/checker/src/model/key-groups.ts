@@ -2,7 +2,7 @@ import { countWhile } from "./binary-search.ts";
 import { bytesIdentity, compareBytes, StringInterner } from "./bytes-identity.ts";
 import type { HistoryBytes, Operation, RangeAnswer, RangeOperation } from "../format/operation.ts";
 
-interface Range {
+interface RangeRead {
   readonly from: HistoryBytes;
   readonly to: HistoryBytes | null;
   /**
@@ -27,12 +27,12 @@ export class KeyGroups {
   /** All keys, by key index. */
   keys: HistoryBytes[] = [];
   /** The first key index of each group, followed by the end of the last group. */
-  firstKeyIndex: number[] = [0];
+  groupStartIndexes: number[] = [0];
   groupByKeyIndex: Int32Array = new Int32Array(0);
   readonly #keyIds = new StringInterner();
   readonly #keysById: HistoryBytes[] = [];
-  readonly #parent: number[] = [];
-  readonly #ranges: Range[] = [];
+  readonly #parentByKeyId: number[] = [];
+  readonly #ranges: RangeRead[] = [];
   /** Key IDs, sorted bytewise by key. Computed only if the history has range reads. */
   #sortedKeyIds: number[] | null = null;
 
@@ -49,7 +49,7 @@ export class KeyGroups {
       case "txn": {
         const steps = [...op.compares, ...op.success, ...op.failure];
         const keyIds = steps.map((step) => this.addKey(step.key));
-        for (const keyId of keyIds) this.#join(keyId, keyIds[0] ?? keyId);
+        for (const keyId of keyIds) this.#mergeGroups(keyId, keyIds[0] ?? keyId);
         break;
       }
       case "range":
@@ -63,7 +63,7 @@ export class KeyGroups {
   #addRange({ from, to }: RangeOperation, { entries }: RangeAnswer): void {
     const keyIds = entries.map((entry) => this.addKey(entry.key));
     const [first = -1] = keyIds;
-    for (const keyId of keyIds) this.#join(keyId, first);
+    for (const keyId of keyIds) this.#mergeGroups(keyId, first);
     this.#ranges.push({ from, to, firstKeyId: first });
   }
 
@@ -71,31 +71,31 @@ export class KeyGroups {
     const keyId = this.#keyIds.intern(bytesIdentity(key));
     if (keyId === this.#keysById.length) {
       this.#keysById.push(key);
-      this.#parent.push(keyId);
+      this.#parentByKeyId.push(keyId);
     }
     return keyId;
   }
 
   /** Assigns every key its index. Call after all keys have been added. */
   assignKeyIndexes(): void {
-    if (this.#ranges.length > 0) this.#joinRanges();
-    const order = this.#sortedKeyIds ?? this.#keysById.map((_, keyId) => keyId);
-    const members = new Map<number, number[]>();
-    for (const keyId of order) {
-      const root = this.#root(keyId);
-      const group = members.get(root);
-      if (group === undefined) members.set(root, [keyId]);
+    if (this.#ranges.length > 0) this.#sortKeysAndMergeRanges();
+    const orderedKeyIds = this.#sortedKeyIds ?? this.#keysById.map((_, keyId) => keyId);
+    const keyIdsByRoot = new Map<number, number[]>();
+    for (const keyId of orderedKeyIds) {
+      const root = this.#findRoot(keyId);
+      const group = keyIdsByRoot.get(root);
+      if (group === undefined) keyIdsByRoot.set(root, [keyId]);
       else group.push(keyId);
     }
     this.keyIndexById = new Int32Array(this.#keysById.length);
     this.groupByKeyIndex = new Int32Array(this.#keysById.length);
-    for (const group of members.values()) {
+    for (const group of keyIdsByRoot.values()) {
       for (const keyId of group) {
         this.keyIndexById[keyId] = this.keys.length;
-        this.groupByKeyIndex[this.keys.length] = this.firstKeyIndex.length - 1;
+        this.groupByKeyIndex[this.keys.length] = this.groupStartIndexes.length - 1;
         this.keys.push(this.#keysById[keyId] ?? "");
       }
-      this.firstKeyIndex.push(this.keys.length);
+      this.groupStartIndexes.push(this.keys.length);
     }
   }
 
@@ -105,37 +105,41 @@ export class KeyGroups {
 
   /** The key indexes that a range covers, or null if it contains no key of the history. */
   keyIndexRange(from: HistoryBytes, to: HistoryBytes | null): { from: number; to: number } | null {
-    const [begin, end] = this.#span(from, to);
+    const [begin, end] = this.#sortedPositionsOf(from, to);
     if (begin >= end) return null;
-    const keyIndex = (at: number): number => this.keyIndexById[this.#sortedKeyIds?.[at] ?? 0] ?? 0;
-    return { from: keyIndex(begin), to: keyIndex(end - 1) + 1 };
+    const keyIndexAtSortedPosition = (at: number): number =>
+      this.keyIndexById[this.#sortedKeyIds?.[at] ?? 0] ?? 0;
+    return { from: keyIndexAtSortedPosition(begin), to: keyIndexAtSortedPosition(end - 1) + 1 };
   }
 
-  #joinRanges(): void {
+  #sortKeysAndMergeRanges(): void {
     this.#sortedKeyIds = this.#keysById.map((_, keyId) => keyId);
     this.#sortedKeyIds.sort((a, b) =>
       compareBytes(this.#keysById[a] ?? "", this.#keysById[b] ?? ""),
     );
     const seen = new Set<string>();
     for (const range of this.#ranges) {
-      const [begin, end] = this.#span(range.from, range.to);
+      const [begin, end] = this.#sortedPositionsOf(range.from, range.to);
       const span = `${begin} ${end}`;
       if (seen.has(span)) continue;
       seen.add(span);
       for (let at = begin + 1; at < end; at++) {
-        this.#join(this.#sortedKeyIds[at - 1] ?? 0, this.#sortedKeyIds[at] ?? 0);
+        this.#mergeGroups(this.#sortedKeyIds[at - 1] ?? 0, this.#sortedKeyIds[at] ?? 0);
       }
     }
     for (const { from, to, firstKeyId } of this.#ranges) {
-      const [begin, end] = this.#span(from, to);
+      const [begin, end] = this.#sortedPositionsOf(from, to);
       if (firstKeyId !== -1 && begin < end) {
-        this.#join(firstKeyId, this.#sortedKeyIds[begin] ?? firstKeyId);
+        this.#mergeGroups(firstKeyId, this.#sortedKeyIds[begin] ?? firstKeyId);
       }
     }
   }
 
   /** Where a range begins and ends among the sorted keys. */
-  #span(from: HistoryBytes, to: HistoryBytes | null): readonly [begin: number, end: number] {
+  #sortedPositionsOf(
+    from: HistoryBytes,
+    to: HistoryBytes | null,
+  ): readonly [begin: number, end: number] {
     const { length } = this.#sortedKeyIds ?? [];
     return [this.#lowerBound(from), to === null ? length : this.#lowerBound(to)];
   }
@@ -143,20 +147,24 @@ export class KeyGroups {
   #lowerBound(key: HistoryBytes): number {
     return countWhile(
       this.#sortedKeyIds ?? [],
-      (at) => compareBytes(this.#keysById[at] ?? "", key) < 0,
+      (keyId) => compareBytes(this.#keysById[keyId] ?? "", key) < 0,
     );
   }
 
-  #join(left: number, right: number): void {
-    this.#parent[this.#root(left)] = this.#root(right);
+  #mergeGroups(left: number, right: number): void {
+    this.#parentByKeyId[this.#findRoot(left)] = this.#findRoot(right);
   }
 
-  #root(keyId: number): number {
-    let at = keyId;
-    for (let up = this.#parent[at] ?? at; up !== at; up = this.#parent[at] ?? at) {
-      this.#parent[at] = this.#parent[up] ?? up;
-      at = up;
+  #findRoot(keyId: number): number {
+    let currentId = keyId;
+    for (
+      let parentId = this.#parentByKeyId[currentId] ?? currentId;
+      parentId !== currentId;
+      parentId = this.#parentByKeyId[currentId] ?? currentId
+    ) {
+      this.#parentByKeyId[currentId] = this.#parentByKeyId[parentId] ?? parentId;
+      currentId = parentId;
     }
-    return at;
+    return currentId;
   }
 }

@@ -19,7 +19,7 @@ export const ABSENT = -1;
 /** As a guard's value: the key exists, with any value. */
 export const PRESENT = -2;
 /** As a key's value: unknown, possibly absent. The first read determines it. */
-export const ANYTHING = -3;
+export const UNKNOWN_VALUE = -3;
 /** As a guard's value: no state can match. */
 export const IMPOSSIBLE = -4;
 
@@ -31,11 +31,11 @@ export const NO_REVISION = -1;
  * distinguishes it from an exact revision. An absent key's revision always has this form: if the
  * key is created again, its revision must exceed all that it had before.
  */
-export function aboveRevision(bound: number): number {
+export function unknownRevisionAbove(bound: number): number {
   return -1 - bound;
 }
 
-function boundOf(revision: number): number {
+function revisionLowerBound(revision: number): number {
   return revision >= 0 ? revision : -1 - revision;
 }
 
@@ -84,13 +84,13 @@ export class OperationTable {
   accessRevision: Int32Array = new Int32Array(2048);
 
   /** Starts a new operation. Later calls of `addAccess` add to it. */
-  addOperation(historyIndex: number, call: number, end: number): number {
+  addOperation(historyIndex: number, callTime: number, endTime: number): number {
     if (this.operationCount === this.historyIndex.length) this.#growOps();
     const opId = this.operationCount++;
     this.historyIndex[opId] = historyIndex;
-    this.callTime[opId] = call;
-    this.endTime[opId] = end;
-    this.required[opId] = end === Infinity ? 0 : 1;
+    this.callTime[opId] = callTime;
+    this.endTime[opId] = endTime;
+    this.required[opId] = endTime === Infinity ? 0 : 1;
     this.readOnly[opId] = 1;
     this.position[opId] = -1;
     this.revision[opId] = NO_REVISION;
@@ -133,7 +133,7 @@ export class OperationTable {
     const end = this.firstAccess[opId + 1] ?? 0;
     let access = this.firstAccess[opId] ?? 0;
     for (; access < end && this.accessKind[access] === ACCESS_MATCH; access++) {
-      if (!this.#observe(access, values, revisions, firstKeyIndex)) return false;
+      if (!this.#applyGuard(access, values, revisions, firstKeyIndex)) return false;
     }
     let hasFailedCondition = false;
     let allMatch = true;
@@ -151,7 +151,7 @@ export class OperationTable {
     return true;
   }
 
-  #observe(
+  #applyGuard(
     access: number,
     values: Int32Array,
     revisions: Int32Array,
@@ -161,7 +161,7 @@ export class OperationTable {
     const value = this.accessValue[access] ?? 0;
     const revision = this.accessRevision[access] ?? 0;
     const current = values[keyIndex] ?? 0;
-    if (current === ANYTHING) {
+    if (current === UNKNOWN_VALUE) {
       if (value === PRESENT || value === IMPOSSIBLE) return value === PRESENT;
       values[keyIndex] = value;
       if (value !== ABSENT && revision !== NO_REVISION) revisions[keyIndex] = revision;
@@ -183,7 +183,7 @@ export class OperationTable {
     const value = this.accessValue[access] ?? 0;
     const revision = this.accessRevision[access] ?? 0;
     const current = values[keyIndex] ?? 0;
-    if (current === ANYTHING) return false;
+    if (current === UNKNOWN_VALUE) return false;
     if (value === PRESENT ? current === ABSENT : current !== value) return false;
     return revision === NO_REVISION || current === ABSENT || revisions[keyIndex] === revision;
   }
@@ -193,7 +193,7 @@ export class OperationTable {
     let existingKeys = 0;
     for (let keyIndex = (this.rangeFrom[opId] ?? 0) - firstKeyIndex; keyIndex < to; keyIndex++) {
       const current = values[keyIndex] ?? 0;
-      if (current === ANYTHING) values[keyIndex] = ABSENT;
+      if (current === UNKNOWN_VALUE) values[keyIndex] = ABSENT;
       else if (current !== ABSENT) existingKeys++;
     }
     const end = this.firstAccess[opId + 1] ?? 0;
@@ -210,17 +210,18 @@ export class OperationTable {
     const value = this.accessValue[access] ?? 0;
     const revision = this.accessRevision[access] ?? 0;
     const current = values[keyIndex] ?? 0;
-    const bound = boundOf(revisions[keyIndex] ?? 0);
+    const bound = revisionLowerBound(revisions[keyIndex] ?? 0);
     if (value === ABSENT && current === ABSENT) {
       return revision === NO_REVISION || revision >= bound;
     }
     // Deleting a key that may be absent may change nothing. The reported revision is then the
     // store's current revision, not a new revision of the key.
-    const isKeyRevision = revision !== NO_REVISION && (current !== ANYTHING || value !== ABSENT);
+    const isKeyRevision =
+      revision !== NO_REVISION && (current !== UNKNOWN_VALUE || value !== ABSENT);
     if (isKeyRevision && revision <= bound) return false;
     values[keyIndex] = value;
-    if (!isKeyRevision) revisions[keyIndex] = aboveRevision(bound);
-    else revisions[keyIndex] = value === ABSENT ? aboveRevision(revision) : revision;
+    if (!isKeyRevision) revisions[keyIndex] = unknownRevisionAbove(bound);
+    else revisions[keyIndex] = value === ABSENT ? unknownRevisionAbove(revision) : revision;
     return true;
   }
 
@@ -252,7 +253,7 @@ export class OperationTable {
 function observeRevision(revisions: Int32Array, keyIndex: number, revision: number): boolean {
   const known = revisions[keyIndex] ?? 0;
   if (known >= 0) return known === revision;
-  if (revision <= boundOf(known)) return false;
+  if (revision <= revisionLowerBound(known)) return false;
   revisions[keyIndex] = revision;
   return true;
 }

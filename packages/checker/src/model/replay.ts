@@ -18,13 +18,14 @@ export interface ReplayOperations {
  * An inserted write may itself be valid only after another write is inserted. This limits the depth
  * of that recursive search.
  */
-const CHAIN_MAX = 3;
+const INSERTION_DEPTH_MAX = 3;
 /**
- * Limits on the search for writes to insert before an operation. Up to `TRIES_MAX` candidates are
- * tried alone. If none is enough, the first `CHAIN_TRIES_MAX` are tried together with other writes.
+ * Limits on the search for writes to insert before an operation. Up to `CANDIDATE_WRITES_MAX`
+ * candidates are tried alone. If none is enough, the first `COMBINED_CANDIDATES_MAX` are tried
+ * together with other writes.
  */
-const TRIES_MAX = 4096;
-const CHAIN_TRIES_MAX = 16;
+const CANDIDATE_WRITES_MAX = 4096;
+const COMBINED_CANDIDATES_MAX = 16;
 
 interface StoreState {
   readonly values: Int32Array;
@@ -50,8 +51,8 @@ export class Replay {
    * The latest call time among the operations replayed so far. An operation that ended before this
    * time can no longer be appended.
    */
-  #latestCall = -Infinity;
-  #nextRead = 0;
+  #latestCallTime = -Infinity;
+  #nextReadIndex = 0;
   #waitingReads: number[] = [];
   /** For each key: the writes without a position that are not placed yet, sorted by call time. */
   readonly #unplacedWrites = new Map<number, number[]>();
@@ -69,9 +70,12 @@ export class Replay {
     this.#operations = opIds;
     const { positioned, unpositionedWrites } = opIds;
     this.#earliestEndFrom = new Float64Array(positioned.length + 1).fill(Infinity);
-    for (let at = positioned.length - 1; at >= 0; at--) {
-      const end = table.endTime[positioned[at] ?? 0] ?? Infinity;
-      this.#earliestEndFrom[at] = Math.min(end, this.#earliestEndFrom[at + 1] ?? Infinity);
+    for (let positionedIndex = positioned.length - 1; positionedIndex >= 0; positionedIndex--) {
+      const end = table.endTime[positioned[positionedIndex] ?? 0] ?? Infinity;
+      this.#earliestEndFrom[positionedIndex] = Math.min(
+        end,
+        this.#earliestEndFrom[positionedIndex + 1] ?? Infinity,
+      );
     }
     for (const opId of unpositionedWrites) {
       for (const keyIndex of this.#keyIndexesOf(opId, ACCESS_WRITE)) {
@@ -86,14 +90,15 @@ export class Replay {
   run(): boolean {
     const table = this.#table;
     const { positioned, unpositionedReads, unpositionedWrites } = this.#operations;
-    for (let at = 0; at < positioned.length; at++) {
-      const opId = positioned[at] ?? 0;
+    for (let positionedIndex = 0; positionedIndex < positioned.length; positionedIndex++) {
+      const opId = positioned[positionedIndex] ?? 0;
       this.failedOpId = opId;
-      if (!this.#placeReads(at, table.callTime[opId] ?? 0)) return false;
-      if (!this.#place(opId, at)) return false;
+      if (!this.#placeReads(positionedIndex, table.callTime[opId] ?? 0)) return false;
+      if (!this.#place(opId, positionedIndex)) return false;
     }
     if (!this.#placeReads(positioned.length, Infinity)) return false;
-    const isDone = this.#waitingReads.length === 0 && this.#nextRead === unpositionedReads.length;
+    const isDone =
+      this.#waitingReads.length === 0 && this.#nextReadIndex === unpositionedReads.length;
     return (
       isDone &&
       unpositionedWrites.every(
@@ -103,13 +108,13 @@ export class Replay {
   }
 
   /** Appends an operation, preceded by any writes that it needs. */
-  #place(opId: number, at: number): boolean {
+  #place(opId: number, positionedIndex: number): boolean {
     const table = this.#table;
-    if ((table.endTime[opId] ?? 0) < this.#latestCall) return false;
+    if ((table.endTime[opId] ?? 0) < this.#latestCallTime) return false;
     const enablingWrites =
       this.#unplacedWrites.size === 0
         ? []
-        : this.#findEnablingWrites(opId, this.#state, at, CHAIN_MAX);
+        : this.#findEnablingWrites(opId, this.#state, positionedIndex, INSERTION_DEPTH_MAX);
     if (enablingWrites === null) return false;
     for (const one of enablingWrites) if (!this.#append(one)) return false;
     if (!this.#append(opId)) return false;
@@ -119,8 +124,8 @@ export class Replay {
 
   #append(opId: number): boolean {
     const table = this.#table;
-    if ((table.endTime[opId] ?? 0) < this.#latestCall) return false;
-    this.#latestCall = Math.max(this.#latestCall, table.callTime[opId] ?? 0);
+    if ((table.endTime[opId] ?? 0) < this.#latestCallTime) return false;
+    this.#latestCallTime = Math.max(this.#latestCallTime, table.callTime[opId] ?? 0);
     return table.apply(opId, this.#state.values, this.#state.revisions, this.#firstKeyIndex);
   }
 
@@ -139,22 +144,32 @@ export class Replay {
   #findEnablingWrites(
     opId: number,
     state: StoreState,
-    at: number,
-    chainMax: number,
+    positionedIndex: number,
+    depthLeft: number,
   ): number[] | null {
     if (this.#stateAfter(state, [opId]) !== null) return [];
-    if (chainMax === 0) return null;
-    const candidates = this.#candidatesFor(opId, at);
+    if (depthLeft === 0) return null;
+    const candidates = this.#candidatesFor(opId, positionedIndex);
     for (const candidate of candidates) {
       if (this.#stateAfter(state, [candidate, opId]) !== null) return [candidate];
     }
-    for (const candidate of candidates.slice(0, CHAIN_TRIES_MAX)) {
-      const writesBefore = this.#findEnablingWrites(candidate, state, at, chainMax - 1);
+    for (const candidate of candidates.slice(0, COMBINED_CANDIDATES_MAX)) {
+      const writesBefore = this.#findEnablingWrites(
+        candidate,
+        state,
+        positionedIndex,
+        depthLeft - 1,
+      );
       const nextState =
         writesBefore === null ? null : this.#stateAfter(state, [...writesBefore, candidate]);
       if (writesBefore === null || nextState === null) continue;
       if (writesBefore.length > 0 || this.#isReadBy(candidate, opId)) {
-        const writesAfter = this.#findEnablingWrites(opId, nextState, at, chainMax - 1);
+        const writesAfter = this.#findEnablingWrites(
+          opId,
+          nextState,
+          positionedIndex,
+          depthLeft - 1,
+        );
         const chain = [...writesBefore, candidate, ...(writesAfter ?? [])];
         if (writesAfter !== null && new Set(chain).size === chain.length) return chain;
       }
@@ -175,14 +190,14 @@ export class Replay {
    * The unplaced writes that could be inserted before `opId`, most promising first. Each writes a
    * key that `opId` reads, and was called before any of the remaining positioned operations ended.
    */
-  #candidatesFor(opId: number, at: number): number[] {
+  #candidatesFor(opId: number, positionedIndex: number): number[] {
     const table = this.#table;
-    const latestAllowedCall = this.#earliestEndFrom[at] ?? Infinity;
+    const latestAllowedCallTime = this.#earliestEndFrom[positionedIndex] ?? Infinity;
     const candidates = new Set<number>();
     for (const keyIndex of this.#observedKeys(opId)) {
       for (const candidate of this.#unplacedWrites.get(keyIndex) ?? []) {
-        if ((table.callTime[candidate] ?? 0) > latestAllowedCall) break;
-        const hasEnded = (table.endTime[candidate] ?? 0) < this.#latestCall;
+        if ((table.callTime[candidate] ?? 0) > latestAllowedCallTime) break;
+        const hasEnded = (table.endTime[candidate] ?? 0) < this.#latestCallTime;
         if (hasEnded || this.#insertedWrites.has(table.otherBranch[candidate] ?? -1)) continue;
         candidates.add(candidate);
       }
@@ -194,16 +209,16 @@ export class Replay {
     // need them.
     const optional = notReadByOp.filter((one) => table.required[one] === 0);
     const observed = notReadByOp.filter((one) => table.required[one] === 1);
-    return [...readByOp, ...optional, ...observed].slice(0, TRIES_MAX);
+    return [...readByOp, ...optional, ...observed].slice(0, CANDIDATE_WRITES_MAX);
   }
 
   /** Whether `candidate` writes a value that `opId` observes. */
   #isReadBy(candidate: number, opId: number): boolean {
     const table = this.#table;
-    const guards = this.#table.accessesOf(opId, ACCESS_MATCH);
-    const seen = new Set(guards.map((access) => table.accessValue[access] ?? -1));
-    const effects = this.#table.accessesOf(candidate, ACCESS_WRITE);
-    return effects.some((access) => seen.has(table.accessValue[access] ?? -1));
+    const readAccesses = this.#table.accessesOf(opId, ACCESS_MATCH);
+    const observedValues = new Set(readAccesses.map((access) => table.accessValue[access] ?? -1));
+    const writeAccesses = this.#table.accessesOf(candidate, ACCESS_WRITE);
+    return writeAccesses.some((access) => observedValues.has(table.accessValue[access] ?? -1));
   }
 
   #keyIndexesOf(opId: number, kind: number): number[] {
@@ -226,24 +241,24 @@ export class Replay {
   }
 
   /**
-   * Places the reads without a position that are valid before the next positioned operation. `at`
-   * is that operation's index, and `nextCall` is its call time.
+   * Places the reads without a position that are valid before the next positioned operation.
+   * `positionedIndex` is that operation's index, and `nextCallTime` is its call time.
    */
-  #placeReads(at: number, nextCall: number): boolean {
-    this.#queueReads(this.#earliestEndFrom[at] ?? Infinity);
+  #placeReads(positionedIndex: number, nextCallTime: number): boolean {
+    this.#queueReads(this.#earliestEndFrom[positionedIndex] ?? Infinity);
     if (this.#waitingReads.length === 0) return true;
     const table = this.#table;
     const deferred: number[] = [];
     let earliestDeferredEnd = Infinity;
     for (const read of this.#waitingReads) {
       const end = table.endTime[read] ?? 0;
-      if (end < this.#latestCall) return false;
+      if (end < this.#latestCallTime) return false;
       const canBeNext = earliestDeferredEnd >= (table.callTime[read] ?? 0);
       // Writes are inserted to make a read valid only when the read cannot be deferred any longer.
-      const isLastChance = end < Math.max(this.#latestCall, nextCall);
+      const isLastChance = end < Math.max(this.#latestCallTime, nextCallTime);
       const shouldPlace =
         canBeNext && (isLastChance || this.#stateAfter(this.#state, [read]) !== null);
-      if (shouldPlace && this.#place(read, at)) continue;
+      if (shouldPlace && this.#place(read, positionedIndex)) continue;
       deferred.push(read);
       earliestDeferredEnd = Math.min(earliestDeferredEnd, end);
     }
@@ -251,12 +266,12 @@ export class Replay {
     return true;
   }
 
-  /** Queues the reads that were called no later than `latestAllowedCall`. */
-  #queueReads(latestAllowedCall: number): void {
+  /** Queues the reads that were called no later than `latestAllowedCallTime`. */
+  #queueReads(latestAllowedCallTime: number): void {
     const { unpositionedReads } = this.#operations;
-    for (; this.#nextRead < unpositionedReads.length; this.#nextRead++) {
-      const read = unpositionedReads[this.#nextRead] ?? 0;
-      if ((this.#table.callTime[read] ?? 0) > latestAllowedCall) break;
+    for (; this.#nextReadIndex < unpositionedReads.length; this.#nextReadIndex++) {
+      const read = unpositionedReads[this.#nextReadIndex] ?? 0;
+      if ((this.#table.callTime[read] ?? 0) > latestAllowedCallTime) break;
       this.#waitingReads.push(read);
     }
   }

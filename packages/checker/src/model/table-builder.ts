@@ -27,7 +27,7 @@ import {
  * A condition on a key. `value` is the number of an interned value, or ABSENT, or PRESENT for any
  * value. `revision` is NO_REVISION if any revision matches.
  */
-interface Match {
+interface KeyCondition {
   readonly value: number;
   readonly revision: number;
 }
@@ -39,7 +39,7 @@ interface Match {
  */
 export class TableBuilder {
   readonly #table: OperationTable;
-  readonly #groups: KeyGroups;
+  readonly #keyGroups: KeyGroups;
   /**
    * Maps a revision to its rank, the 32-bit number that the table stores in its place. Ranks sort
    * in the same order as their revisions.
@@ -50,12 +50,12 @@ export class TableBuilder {
 
   constructor(table: OperationTable, groups: KeyGroups, rankOf: (revision: number) => number) {
     this.#table = table;
-    this.#groups = groups;
+    this.#keyGroups = groups;
     this.#rankOf = rankOf;
   }
 
   /** The number of distinct values so far. */
-  get values(): number {
+  get distinctValueCount(): number {
     return this.#values.count;
   }
 
@@ -99,29 +99,32 @@ export class TableBuilder {
     }
   }
 
-  #rank(revision: number | undefined): number {
+  #rankOrNoRevision(revision: number | undefined): number {
     return revision === undefined ? NO_REVISION : this.#rankOf(revision);
   }
 
   #addGet(opId: number, key: HistoryBytes, answer: GetAnswer): void {
-    const keyIndex = this.#groups.keyIndexOf(key);
+    const keyIndex = this.#keyGroups.keyIndexOf(key);
     this.#table.addAccess(ACCESS_MATCH, keyIndex, ...this.#encodeRead(keyIndex, answer));
     this.#recordRevision(opId, answer.value === null ? undefined : answer.revision);
   }
 
   #encodeRead(keyIndex: number, answer: GetAnswer): [value: number, revision: number] {
     if (answer.value === null) return [ABSENT, NO_REVISION];
-    return [this.internValue(keyIndex, answer.value), this.#rank(answer.revision)];
+    return [this.internValue(keyIndex, answer.value), this.#rankOrNoRevision(answer.revision)];
   }
 
   #recordRevision(opId: number, revision: number | undefined): void {
-    const highestRank = Math.max(this.#table.revision[opId] ?? NO_REVISION, this.#rank(revision));
+    const highestRank = Math.max(
+      this.#table.revision[opId] ?? NO_REVISION,
+      this.#rankOrNoRevision(revision),
+    );
     this.#table.revision[opId] = highestRank;
   }
 
   #addWrite(opId: number, key: HistoryBytes, operation: Operation, answer: WriteAnswer): void {
     const table = this.#table;
-    const keyIndex = this.#groups.keyIndexOf(key);
+    const keyIndex = this.#keyGroups.keyIndexOf(key);
     const conditions = this.#conditionsOf(keyIndex, operation);
     if (answer.applied === false) {
       if (conditions.length === 0) table.addAccess(ACCESS_MATCH, keyIndex, IMPOSSIBLE, NO_REVISION);
@@ -140,7 +143,7 @@ export class TableBuilder {
     const { op } = operation;
     const value =
       op.kind === "put" || op.kind === "cas" ? this.internValue(keyIndex, op.value) : ABSENT;
-    const revision = this.#rank(answer.revision);
+    const revision = this.#rankOrNoRevision(answer.revision);
     table.addAccess(ACCESS_WRITE, keyIndex, value, revision);
     if (value !== ABSENT || answer.deleted !== undefined) {
       this.#recordRevision(opId, answer.revision);
@@ -149,39 +152,39 @@ export class TableBuilder {
     if (answer.deleted === false) table.readOnly[opId] = 1;
   }
 
-  #conditionsOf(keyIndex: number, { op }: Operation): Match[] {
-    const conditions: Match[] = [];
-    if (op.kind === "cas") conditions.push(this.#matchValue(keyIndex, op.expect));
+  #conditionsOf(keyIndex: number, { op }: Operation): KeyCondition[] {
+    const conditions: KeyCondition[] = [];
+    if (op.kind === "cas") conditions.push(this.#valueCondition(keyIndex, op.expect));
     if (op.kind === "put" && op.expect !== undefined) {
-      conditions.push(this.#matchValue(keyIndex, op.expect));
+      conditions.push(this.#valueCondition(keyIndex, op.expect));
     }
     if ((op.kind === "put" || op.kind === "delete") && op.ifRevision !== undefined) {
-      conditions.push(this.#matchRevision(op.ifRevision));
+      conditions.push(this.#revisionCondition(op.ifRevision));
     }
     return conditions;
   }
 
-  #matchValue(keyIndex: number, value: HistoryBytes | null): Match {
+  #valueCondition(keyIndex: number, value: HistoryBytes | null): KeyCondition {
     return {
       value: value === null ? ABSENT : this.internValue(keyIndex, value),
       revision: NO_REVISION,
     };
   }
 
-  #matchRevision(revision: number): Match {
+  #revisionCondition(revision: number): KeyCondition {
     if (revision === 0) return { value: ABSENT, revision: NO_REVISION };
-    return { value: PRESENT, revision: this.#rank(revision) };
+    return { value: PRESENT, revision: this.#rankOrNoRevision(revision) };
   }
 
-  #matchCompare(keyIndex: number, compare: Compare): Match {
-    if ("revision" in compare) return this.#matchRevision(compare.revision);
-    return this.#matchValue(keyIndex, compare.value);
+  #conditionForCompare(keyIndex: number, compare: Compare): KeyCondition {
+    if ("revision" in compare) return this.#revisionCondition(compare.revision);
+    return this.#valueCondition(keyIndex, compare.value);
   }
 
   #addCompares(op: TransactionOperation, kind: number): void {
     for (const compare of op.compares) {
-      const keyIndex = this.#groups.keyIndexOf(compare.key);
-      const { value, revision } = this.#matchCompare(keyIndex, compare);
+      const keyIndex = this.#keyGroups.keyIndexOf(compare.key);
+      const { value, revision } = this.#conditionForCompare(keyIndex, compare);
       this.#table.addAccess(kind, keyIndex, value, revision);
     }
   }
@@ -212,7 +215,7 @@ export class TableBuilder {
     revision: number | undefined,
     { guards, effects }: BranchAccesses,
   ): void {
-    const keyIndex = this.#groups.keyIndexOf(step.key);
+    const keyIndex = this.#keyGroups.keyIndexOf(step.key);
     const earlierWrite = effects.get(keyIndex);
     if (step.kind === "get") {
       if (reply === undefined || !("value" in reply)) return;
@@ -231,20 +234,20 @@ export class TableBuilder {
       }
     }
     const value = step.kind === "put" ? this.internValue(keyIndex, step.value) : ABSENT;
-    effects.set(keyIndex, [value, this.#rank(revision ?? answer.revision)]);
+    effects.set(keyIndex, [value, this.#rankOrNoRevision(revision ?? answer.revision)]);
   }
 
   /**
    * Adds a transaction whose outcome is unknown. Either branch may have run, or neither, so each
    * branch that writes is added as a separate, optional operation.
    */
-  #addUnknownTransaction(op: TransactionOperation, historyIndex: number, call: number): void {
+  #addUnknownTransaction(op: TransactionOperation, historyIndex: number, callTime: number): void {
     const opIds: number[] = [];
     for (const succeeded of [true, false]) {
       const steps = succeeded ? op.success : op.failure;
       const isPossible = succeeded || op.compares.length > 0;
       if (!isPossible || steps.every((step) => step.kind === "get")) continue;
-      const opId = this.#table.addOperation(historyIndex, call, Infinity);
+      const opId = this.#table.addOperation(historyIndex, callTime, Infinity);
       this.#addTransaction(opId, op, { succeeded });
       opIds.push(opId);
     }
@@ -256,16 +259,16 @@ export class TableBuilder {
 
   #addRange(opId: number, op: RangeOperation, { entries }: RangeAnswer): void {
     const table = this.#table;
-    const keyIndexes = this.#groups.keyIndexRange(op.from, op.to);
+    const keyIndexes = this.#keyGroups.keyIndexRange(op.from, op.to);
     const last = entries.at(-1);
     let newestRevision: number | undefined;
     for (const entry of entries) {
-      const keyIndex = this.#groups.keyIndexOf(entry.key);
+      const keyIndex = this.#keyGroups.keyIndexOf(entry.key);
       table.addAccess(
         ACCESS_MATCH,
         keyIndex,
         this.internValue(keyIndex, entry.value),
-        this.#rank(entry.revision),
+        this.#rankOrNoRevision(entry.revision),
       );
       if (entry.revision !== undefined) {
         newestRevision = Math.max(newestRevision ?? 0, entry.revision);
@@ -273,7 +276,7 @@ export class TableBuilder {
     }
     this.#recordRevision(opId, newestRevision);
     if (!isValidRangeAnswer(op, entries)) {
-      const keyIndex = this.#groups.keyIndexOf(last?.key ?? "");
+      const keyIndex = this.#keyGroups.keyIndexOf(last?.key ?? "");
       table.addAccess(ACCESS_MATCH, keyIndex, IMPOSSIBLE, NO_REVISION);
       return;
     }
@@ -281,7 +284,9 @@ export class TableBuilder {
     const hasReachedLimit =
       op.limit !== undefined && entries.length >= op.limit && last !== undefined;
     table.rangeFrom[opId] = keyIndexes.from;
-    table.rangeTo[opId] = hasReachedLimit ? this.#groups.keyIndexOf(last.key) + 1 : keyIndexes.to;
+    table.rangeTo[opId] = hasReachedLimit
+      ? this.#keyGroups.keyIndexOf(last.key) + 1
+      : keyIndexes.to;
   }
 }
 

@@ -12,7 +12,7 @@ import type {
   WriteAnswer,
 } from "../format/operation.ts";
 
-const BYTES_SHOWN = 24;
+const SHOWN_MAX_CHARACTERS = 24;
 
 /** Formats bytes for display: truncated text, or a length and truncated base64. */
 export function describeBytes(bytes: HistoryBytes | null): string {
@@ -25,7 +25,7 @@ export function describeBytes(bytes: HistoryBytes | null): string {
 }
 
 function truncate(text: string): string {
-  return text.length <= BYTES_SHOWN ? text : `${text.slice(0, BYTES_SHOWN - 1)}…`;
+  return text.length <= SHOWN_MAX_CHARACTERS ? text : `${text.slice(0, SHOWN_MAX_CHARACTERS - 1)}…`;
 }
 
 /**
@@ -96,8 +96,8 @@ function describeAnswer(operation: Operation & { readonly outcome: "ok" }): stri
       return describeWrite(result as WriteAnswer);
     case "txn": {
       const { succeeded, results = [], revision } = result as TransactionAnswer;
-      const replies = results.map((one) =>
-        "value" in one ? describeGet(one) : describeWrite(one),
+      const replies = results.map((stepResult) =>
+        "value" in stepResult ? describeGet(stepResult) : describeWrite(stepResult),
       );
       return [succeeded ? "true" : "false", ...replies, ...describeRevision(revision)].join(", ");
     }
@@ -127,6 +127,6 @@ function describeGet({ value, revision }: GetAnswer): string {
 function describeWrite(answer: WriteAnswer): string {
   if (answer.applied === false) return "condition false";
   const existed = answer.created === undefined ? answer.deleted : !answer.created;
-  const presence = existed === undefined ? [] : [existed ? "existed" : "did not exist"];
-  return ["ok", ...presence, ...describeRevision(answer.revision)].join(", ");
+  const existenceNotes = existed === undefined ? [] : [existed ? "existed" : "did not exist"];
+  return ["ok", ...existenceNotes, ...describeRevision(answer.revision)].join(", ");
 }

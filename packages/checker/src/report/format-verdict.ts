@@ -15,7 +15,7 @@ const TIER_NAMES: Readonly<Record<Tier, string>> = {
 
 const BAR_WIDTH = 36;
 const OPERATION_WIDTH = 56;
-const LINES_MAX = 60;
+const TIMELINE_ROWS_MAX = 60;
 
 /**
  * Formats a verdict as human-readable lines, including a diagram of the operations involved. A
@@ -96,7 +96,7 @@ function formatCount(number: number): string {
 }
 
 /** One line of the drawing. */
-interface Line {
+interface TimelineRow {
   readonly operation: Operation;
   readonly mark: string;
 }
@@ -113,11 +113,13 @@ function drawTimeline(
   culprit: Operation | null = null,
   writers: readonly Operation[] = [],
 ): string[] {
-  const lines = operations.slice(0, LINES_MAX).map((operation, at) => ({
+  const lines = operations.slice(0, TIMELINE_ROWS_MAX).map((operation, at) => ({
     operation,
     mark: `${operation === culprit ? "✗" : " "} ${rowLabel(at)}`,
   }));
-  for (const operation of writers.slice(0, LINES_MAX)) lines.push({ operation, mark: "  ·" });
+  for (const operation of writers.slice(0, TIMELINE_ROWS_MAX)) {
+    lines.push({ operation, mark: "  ·" });
+  }
   lines.sort((a, b) => a.operation.call - b.operation.call);
   const drawn = drawLines(lines);
   const omittedCount = operations.length + writers.length - lines.length;
@@ -129,19 +131,19 @@ function rowLabel(at: number): string {
   return at < 26 ? letter : `${letter}${Math.floor(at / 26)}`;
 }
 
-function drawLines(lines: readonly Line[]): string[] {
+function drawLines(lines: readonly TimelineRow[]): string[] {
   const columnOf = timeColumns(lines.map(({ operation }) => operation));
-  const origin = Math.min(...lines.map(({ operation }) => operation.call));
+  const firstCallTime = Math.min(...lines.map(({ operation }) => operation.call));
   const table = lines.map(({ mark, operation }) => {
-    const end = endOf(operation);
-    const times = [operation.call - origin, end === Infinity ? null : end - origin];
+    const end = returnTimeOf(operation);
+    const times = [operation.call - firstCallTime, end === Infinity ? null : end - firstCallTime];
     return [mark, operation.client, describeShort(operation), ...times.map(formatTime)];
   });
   const heading = ["", "client", "operation", "call", "return"];
   const widths = heading.map((name, column) =>
     Math.max(name.length, ...table.map((cells) => cells[column]?.length ?? 0)),
   );
-  const layOut = (cells: readonly string[], bar: string): string => {
+  const formatRow = (cells: readonly string[], bar: string): string => {
     const padded = cells.map((cell, column) => {
       const width = widths[column] ?? 0;
       return column >= 3 ? cell.padStart(width) : cell.padEnd(width);
@@ -149,9 +151,9 @@ function drawLines(lines: readonly Line[]): string[] {
     return `${padded.join("  ")}  ${bar}`.trimEnd();
   };
   const rows = lines.map(({ operation }, at) =>
-    layOut(table[at] ?? [], drawBar(operation, columnOf)),
+    formatRow(table[at] ?? [], drawBar(operation, columnOf)),
   );
-  return [layOut(heading, ""), ...rows];
+  return [formatRow(heading, ""), ...rows];
 }
 
 function describeShort(operation: Operation): string {
@@ -160,7 +162,7 @@ function describeShort(operation: Operation): string {
 }
 
 /** When the operation returned. Infinity for the outcome `info`, which means unknown. */
-function endOf(operation: Operation): number {
+function returnTimeOf(operation: Operation): number {
   return operation.outcome === "info" ? Infinity : operation.return;
 }
 
@@ -171,20 +173,20 @@ function formatTime(time: number | null): string {
 
 /** Maps each time to a column, evenly spaced and in order. */
 function timeColumns(operations: readonly Operation[]): (time: number) => number {
-  const times = operations.flatMap((operation) => [operation.call, endOf(operation)]);
+  const times = operations.flatMap((operation) => [operation.call, returnTimeOf(operation)]);
   const distinctTimes = [...new Set(times.filter((time) => time !== Infinity))].sort(
     (a, b) => a - b,
   );
-  const last = Math.max(1, distinctTimes.length - 1);
+  const lastTimeIndex = Math.max(1, distinctTimes.length - 1);
   const columns = new Map(
-    distinctTimes.map((time, at) => [time, Math.round((at * (BAR_WIDTH - 1)) / last)]),
+    distinctTimes.map((time, at) => [time, Math.round((at * (BAR_WIDTH - 1)) / lastTimeIndex)]),
   );
   return (time) => columns.get(time) ?? BAR_WIDTH;
 }
 
 function drawBar(operation: Operation, columnOf: (time: number) => number): string {
   const from = columnOf(operation.call);
-  const end = endOf(operation);
+  const end = returnTimeOf(operation);
   const to = columnOf(end);
   if (end !== Infinity && to <= from) return `${" ".repeat(from)}│`;
   const line = "─".repeat(Math.max(0, to - from - 1));

@@ -1,21 +1,22 @@
 import type { PlacementProblem } from "./placement-problem.ts";
 import type { SearchOutcome } from "./order-search.ts";
-import { POOL_FULL, NO_STATE, StateSpace } from "./state-space.ts";
+import { POOL_FULL, INVALID_STEP, StateSpace } from "./state-space.ts";
 import { ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-table.ts";
 
 /** Maximum number of open operations: those that have been called but have not returned. */
-const OPEN_MAX = 62;
+const OPEN_OPERATIONS_MAX = 62;
 /** Maximum number of partial linearizations kept at a time. */
 const CANDIDATES_MAX = 400_000;
 
 /**
- * A partial linearization. `state` is the ID of the state that it leads to. `low` and `high` are
- * the two halves of a bit set, which marks the open operations that it already includes.
+ * A partial linearization. `state` is the ID of the state that it leads to. `lowBits` and
+ * `highBits` are the two halves of a bit set, which marks the open operations that it already
+ * includes.
  */
 interface Candidate {
   readonly state: number;
-  readonly low: number;
-  readonly high: number;
+  readonly lowBits: number;
+  readonly highBits: number;
 }
 
 /**
@@ -32,25 +33,25 @@ export class JustInTimeSearch {
   steps = 0;
   /** If the search finds no order: the index of the return event that no linearization gets past. */
   furthestEvent = -1;
-  #candidates: Candidate[] = [{ state: 0, low: 0, high: 0 }];
+  #candidates: Candidate[] = [{ state: 0, lowBits: 0, highBits: 0 }];
   #eventIndex = 0;
   /**
    * Each open operation is assigned one bit of the candidates' bit sets. This maps the bit to the
    * operation's index in `problem.opIds`, or to -1 if the bit is free.
    */
-  readonly #openOpByBit: Int32Array = new Int32Array(OPEN_MAX).fill(-1);
+  readonly #openOpByBit: Int32Array = new Int32Array(OPEN_OPERATIONS_MAX).fill(-1);
   readonly #bitByOp: Int32Array;
   /** For each value, how many of the operations that are not yet called must read it. */
   readonly #futureReaders: Int32Array;
   /** For each value, how many of the operations that are not yet called may write it. */
   readonly #futureWriters: Int32Array;
   /** For each value, the total number of operations that write it. */
-  readonly #writers: Int32Array;
+  readonly #totalWriters: Int32Array;
   /**
    * The candidates still to be expanded at the current return event, kept so that the search can
    * resume.
    */
-  #pending: Candidate[] | null = null;
+  #candidatesToExpand: Candidate[] | null = null;
   #survivingCandidates: Candidate[] = [];
   #visited = new Set<string>();
 
@@ -58,13 +59,13 @@ export class JustInTimeSearch {
     this.problem = problem;
     this.states = new StateSpace(problem);
     this.#bitByOp = new Int32Array(problem.opIds.length).fill(-1);
-    const { firstValue, endValue } = problem.partition;
-    this.#futureReaders = new Int32Array(endValue - firstValue);
-    this.#futureWriters = new Int32Array(endValue - firstValue);
+    const { firstValueId, endValueId } = problem.partition;
+    this.#futureReaders = new Int32Array(endValueId - firstValueId);
+    this.#futureWriters = new Int32Array(endValueId - firstValueId);
     for (let opIndex = 0; opIndex < problem.opIds.length; opIndex++) {
       this.#updateFutureCounts(opIndex, 1);
     }
-    this.#writers = this.#futureWriters.slice();
+    this.#totalWriters = this.#futureWriters.slice();
   }
 
   /**
@@ -99,12 +100,12 @@ export class JustInTimeSearch {
   /** Keeps the candidates that can include an operation, now that it has returned. */
   #handleReturn(opIndex: number, stepLimit: number): SearchOutcome {
     const bit = this.#bitByOp[opIndex] ?? 0;
-    if (this.#pending === null) {
-      this.#pending = this.#candidates;
+    if (this.#candidatesToExpand === null) {
+      this.#candidatesToExpand = this.#candidates;
       this.#survivingCandidates = [];
       this.#visited = new Set();
     }
-    const pending = this.#pending;
+    const pending = this.#candidatesToExpand;
     for (let candidate = pending.pop(); candidate !== undefined; candidate = pending.pop()) {
       if (hasBit(candidate, bit)) {
         this.#survivingCandidates.push(candidate);
@@ -120,7 +121,7 @@ export class JustInTimeSearch {
     this.#candidates = distinct(
       this.#survivingCandidates.map((candidate) => withoutBit(candidate, bit)),
     );
-    this.#pending = null;
+    this.#candidatesToExpand = null;
     this.#openOpByBit[bit] = -1;
     return "order";
   }
@@ -130,14 +131,14 @@ export class JustInTimeSearch {
    * `pending`. Returns false at the memory limit.
    */
   #expand(candidate: Candidate, pending: Candidate[]): boolean {
-    for (let bit = 0; bit < OPEN_MAX; bit++) {
+    for (let bit = 0; bit < OPEN_OPERATIONS_MAX; bit++) {
       const opIndex = this.#openOpByBit[bit] ?? -1;
       if (opIndex === -1 || hasBit(candidate, bit) || !this.#mayPlace(candidate, opIndex)) continue;
-      const state = this.#stepTo(candidate, opIndex);
+      const state = this.#stateAfterPlacing(candidate, opIndex);
       if (state === POOL_FULL) return false;
-      if (state === NO_STATE) continue;
-      const longer = withBit(candidate, bit, state);
-      if (!this.#checkAndMarkVisited(longer)) pending.push(longer);
+      if (state === INVALID_STEP) continue;
+      const extendedCandidate = withBit(candidate, bit, state);
+      if (!this.#checkAndMarkVisited(extendedCandidate)) pending.push(extendedCandidate);
       // This read is valid now and changes nothing, so placing it first rules out no order. Skip
       // the alternatives.
       const { opIds, table } = this.problem;
@@ -147,18 +148,18 @@ export class JustInTimeSearch {
     return true;
   }
 
-  #stepTo(candidate: Candidate, opIndex: number): number {
+  #stateAfterPlacing(candidate: Candidate, opIndex: number): number {
     this.steps++;
     const opId = this.problem.opIds[opIndex] ?? 0;
     const state = this.states.step(candidate.state, opId);
-    if (state === POOL_FULL || state === NO_STATE) return state;
-    if (!this.#keepsNeededValues(candidate.state, opId)) return NO_STATE;
+    if (state === POOL_FULL || state === INVALID_STEP) return state;
+    if (!this.#keepsNeededValues(candidate.state, opId)) return INVALID_STEP;
     // An operation that is not required to take effect can be left out if it changes nothing.
-    return state === candidate.state && this.problem.required[opIndex] === 0 ? NO_STATE : state;
+    return state === candidate.state && this.problem.required[opIndex] === 0 ? INVALID_STEP : state;
   }
 
-  #checkAndMarkVisited({ state, low, high }: Candidate): boolean {
-    const key = `${state} ${low} ${high}`;
+  #checkAndMarkVisited({ state, lowBits, highBits }: Candidate): boolean {
+    const key = `${state} ${lowBits} ${highBits}`;
     if (this.#visited.has(key)) return true;
     this.#visited.add(key);
     return false;
@@ -194,52 +195,55 @@ export class JustInTimeSearch {
       if (table.accessKind[access] !== ACCESS_WRITE) continue;
       const currentValue = this.states.valueAt(state, table.accessKeyIndex[access] ?? 0);
       if (currentValue < 0 || currentValue === table.accessValue[access]) continue;
-      const at = currentValue - partition.firstValue;
-      const isReadLater = (this.#futureReaders[at] ?? 0) > 0;
+      const valueIndex = currentValue - partition.firstValueId;
+      const isReadLater = (this.#futureReaders[valueIndex] ?? 0) > 0;
       // The state holds this value, so if only one operation writes it, that operation is already
       // placed and cannot write it again.
       const cannotBeRewritten =
-        (this.#futureWriters[at] ?? 0) === 0 && (this.#writers[at] ?? 0) <= 1;
+        (this.#futureWriters[valueIndex] ?? 0) === 0 && (this.#totalWriters[valueIndex] ?? 0) <= 1;
       if (isReadLater && cannotBeRewritten) return false;
     }
     return true;
   }
 
-  #updateFutureCounts(opIndex: number, by: number): void {
+  #updateFutureCounts(opIndex: number, delta: number): void {
     const { opIds, required, table, partition } = this.problem;
     const opId = opIds[opIndex] ?? 0;
     const end = table.firstAccess[opId + 1] ?? 0;
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
-      const at = (table.accessValue[access] ?? -1) - partition.firstValue;
+      const valueIndex = (table.accessValue[access] ?? -1) - partition.firstValueId;
       if ((table.accessValue[access] ?? -1) < 0) continue;
       const kind = table.accessKind[access];
-      if (kind === ACCESS_WRITE) this.#futureWriters[at] = (this.#futureWriters[at] ?? 0) + by;
-      else if (kind === ACCESS_MATCH && required[opIndex] === 1) {
-        this.#futureReaders[at] = (this.#futureReaders[at] ?? 0) + by;
+      if (kind === ACCESS_WRITE) {
+        this.#futureWriters[valueIndex] = (this.#futureWriters[valueIndex] ?? 0) + delta;
+      } else if (kind === ACCESS_MATCH && required[opIndex] === 1) {
+        this.#futureReaders[valueIndex] = (this.#futureReaders[valueIndex] ?? 0) + delta;
       }
     }
   }
 }
 
 function hasBit(candidate: Candidate, bit: number): boolean {
-  return bit < 31 ? (candidate.low & (1 << bit)) !== 0 : (candidate.high & (1 << (bit - 31))) !== 0;
+  return bit < 31
+    ? (candidate.lowBits & (1 << bit)) !== 0
+    : (candidate.highBits & (1 << (bit - 31))) !== 0;
 }
 
-function withBit({ low, high }: Candidate, bit: number, state: number): Candidate {
-  if (bit < 31) return { state, low: low | (1 << bit), high };
-  return { state, low, high: high | (1 << (bit - 31)) };
+function withBit({ lowBits, highBits }: Candidate, bit: number, state: number): Candidate {
+  if (bit < 31) return { state, lowBits: lowBits | (1 << bit), highBits };
+  return { state, lowBits, highBits: highBits | (1 << (bit - 31)) };
 }
 
-function withoutBit({ state, low, high }: Candidate, bit: number): Candidate {
-  if (bit < 31) return { state, low: low & ~(1 << bit), high };
-  return { state, low, high: high & ~(1 << (bit - 31)) };
+function withoutBit({ state, lowBits, highBits }: Candidate, bit: number): Candidate {
+  if (bit < 31) return { state, lowBits: lowBits & ~(1 << bit), highBits };
+  return { state, lowBits, highBits: highBits & ~(1 << (bit - 31)) };
 }
 
 function distinct(candidates: readonly Candidate[]): Candidate[] {
   return [
     ...new Map(
       candidates.map((candidate) => [
-        `${candidate.state} ${candidate.low} ${candidate.high}`,
+        `${candidate.state} ${candidate.lowBits} ${candidate.highBits}`,
         candidate,
       ]),
     ).values(),

@@ -10,7 +10,7 @@ export const MEMO_SLOTS_MAX: number = 2 ** 24;
 export class HashMemo {
   readonly #slotsMax: number;
   #slots = new Float64Array(64);
-  #entries = 0;
+  #entryCount = 0;
 
   /** `slotsMax` must be a power of two. At most half of the slots are filled. */
   constructor(slotsMax: number) {
@@ -18,7 +18,7 @@ export class HashMemo {
   }
 
   get isFull(): boolean {
-    return this.#entries * 2 >= this.#slotsMax;
+    return this.#entryCount * 2 >= this.#slotsMax;
   }
 
   /**
@@ -26,14 +26,16 @@ export class HashMemo {
    * halves of the operation set's hash.
    */
   add(state: number, high: number, low: number): boolean {
-    const mixed = Math.imul(state + 1, 0x9e3779b1);
-    const upper = (high ^ Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b)) >>> 11;
+    const stateHash = Math.imul(state + 1, 0x9e3779b1);
+    const upper21Bits = (high ^ Math.imul(stateHash ^ (stateHash >>> 15), 0x85ebca6b)) >>> 11;
     // The key must never be 0, which marks a free slot.
-    const lower = (low ^ mixed ^ (mixed >>> 13)) >>> 0;
-    const key = Math.max(1, upper * 4_294_967_296 + lower);
+    const lower32Bits = (low ^ stateHash ^ (stateHash >>> 13)) >>> 0;
+    const key = Math.max(1, upper21Bits * 4_294_967_296 + lower32Bits);
     if (!this.#insert(this.#slots, key)) return false;
-    this.#entries++;
-    if (this.#entries * 2 > this.#slots.length && this.#slots.length < this.#slotsMax) this.#grow();
+    this.#entryCount++;
+    if (this.#entryCount * 2 > this.#slots.length && this.#slots.length < this.#slotsMax) {
+      this.#grow();
+    }
     return true;
   }
 
@@ -41,9 +43,9 @@ export class HashMemo {
     const mask = slots.length - 1;
     let slot = Math.imul(key ^ (key / 4_294_967_296), 0x9e3779b1) & mask;
     for (;;) {
-      const found = slots[slot];
-      if (found === key) return false;
-      if (found === 0) break;
+      const storedKey = slots[slot];
+      if (storedKey === key) return false;
+      if (storedKey === 0) break;
       slot = (slot + 1) & mask;
     }
     slots[slot] = key;

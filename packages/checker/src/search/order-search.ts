@@ -1,8 +1,8 @@
 import { ExactMemo, HashMemo, MEMO_SLOTS_MAX } from "./memo.ts";
 import type { PlacementProblem } from "./placement-problem.ts";
-import { ValueDemand } from "./placement-problem.ts";
-import { POOL_FULL, NO_STATE, StateSpace } from "./state-space.ts";
-import { ANYTHING, ACCESS_WRITE } from "../model/operation-table.ts";
+import { RemainingValueUses } from "./placement-problem.ts";
+import { POOL_FULL, INVALID_STEP, StateSpace } from "./state-space.ts";
+import { UNKNOWN_VALUE, ACCESS_WRITE } from "../model/operation-table.ts";
 
 /**
  * - `order`: a valid order was found.
@@ -37,7 +37,7 @@ export class OrderSearch {
   readonly #exactMemo: ExactMemo | null;
   readonly #hashMemo: HashMemo;
   /** For each value, how many unplaced operations must read it, and how many may write it. */
-  readonly #demand: ValueDemand;
+  readonly #valueDemand: RemainingValueUses;
   /**
    * Two random words per operation. XORing those of the placed operations gives a hash of that set
    * (Zobrist hashing).
@@ -49,8 +49,8 @@ export class OrderSearch {
   readonly #previous: Int32Array;
   readonly #head: number;
   /** For each operation of `problem.opIds`, the indexes of its call event and its return event. */
-  readonly #callAt: Int32Array;
-  readonly #returnAt: Int32Array;
+  readonly #callEventIndexes: Int32Array;
+  readonly #returnEventIndexes: Int32Array;
   readonly #isPlaced: Uint8Array;
   /**
    * The backtracking stack, as parallel arrays: each placed operation, the state before it, and
@@ -87,7 +87,7 @@ export class OrderSearch {
     this.states = new StateSpace(problem);
     this.#exactMemo = memo === "exact" ? new ExactMemo() : null;
     this.#hashMemo = new HashMemo(memo === "exact" ? MEMO_SLOTS_MAX : memo);
-    this.#demand = new ValueDemand(problem);
+    this.#valueDemand = new RemainingValueUses(problem);
     const { opIds, events, required } = problem;
     const size = opIds.length;
     this.#zobristHigh = randomWords(size, 0x2545f491);
@@ -95,22 +95,22 @@ export class OrderSearch {
     this.#head = events.length;
     this.#next = new Int32Array(events.length + 1);
     this.#previous = new Int32Array(events.length + 1);
-    this.#callAt = new Int32Array(size);
-    this.#returnAt = new Int32Array(size).fill(-1);
+    this.#callEventIndexes = new Int32Array(size);
+    this.#returnEventIndexes = new Int32Array(size).fill(-1);
     for (let at = 0; at <= events.length; at++) {
       this.#next[at] = at === events.length ? 0 : at + 1;
       this.#previous[at] = at === 0 ? events.length : at - 1;
     }
     events.forEach((event, at) => {
-      if (event >= 0) this.#callAt[event] = at;
-      else this.#returnAt[~event] = at;
+      if (event >= 0) this.#callEventIndexes[event] = at;
+      else this.#returnEventIndexes[~event] = at;
     });
     this.#isPlaced = new Uint8Array(size);
     this.#stackOpIndex = new Int32Array(size);
     this.#stackState = new Int32Array(size);
     this.#stackForced = new Uint8Array(size);
     this.#stackMaxOpIndex = new Int32Array(size);
-    this.#requiredLeft = required.reduce((sum, one) => sum + one, 0);
+    this.#requiredLeft = required.reduce((sum, flag) => sum + flag, 0);
     this.#eventIndex = this.#next[this.#head] ?? 0;
   }
 
@@ -125,7 +125,7 @@ export class OrderSearch {
       if (event < 0) {
         this.#recordDeadEnd(this.#eventIndex);
         if (!this.#backtrack()) return "none";
-      } else if (!this.#advance(event)) return "noRoom";
+      } else if (!this.#placeOrSkip(event)) return "noRoom";
     }
     return "order";
   }
@@ -134,10 +134,10 @@ export class OrderSearch {
    * Handles a call event: appends its operation to the order if that is valid, and otherwise skips
    * it. Returns false at the memory limit.
    */
-  #advance(opIndex: number): boolean {
-    const state = this.#stepTo(opIndex);
+  #placeOrSkip(opIndex: number): boolean {
+    const state = this.#stateAfter(opIndex);
     if (state === POOL_FULL || (this.#exactMemo ?? this.#hashMemo).isFull) return false;
-    if (state !== NO_STATE && this.#tryPlace(opIndex, state)) {
+    if (state !== INVALID_STEP && this.#tryPlace(opIndex, state)) {
       this.#eventIndex = this.#next[this.#head] ?? 0;
     } else {
       this.#eventIndex = this.#next[this.#eventIndex] ?? 0;
@@ -157,16 +157,16 @@ export class OrderSearch {
     return event === undefined ? -1 : ~event;
   }
 
-  #stepTo(opIndex: number): number {
+  #stateAfter(opIndex: number): number {
     const { opIds, required } = this.problem;
-    if (required[opIndex] === 0 && !this.#mayPlace(opIndex)) return NO_STATE;
+    if (required[opIndex] === 0 && !this.#isWorthTrying(opIndex)) return INVALID_STEP;
     const state = this.states.step(this.#state, opIds[opIndex] ?? 0);
     // An optional operation that changes nothing can be left out.
-    return state === this.#state && required[opIndex] === 0 ? NO_STATE : state;
+    return state === this.#state && required[opIndex] === 0 ? INVALID_STEP : state;
   }
 
   /** Whether an optional operation is worth trying. */
-  #mayPlace(opIndex: number): boolean {
+  #isWorthTrying(opIndex: number): boolean {
     const { opIds, predecessorOf, otherBranch, isInitialStateUnknown } = this.problem;
     if (isInitialStateUnknown && this.#writesOnlyUnknownKeys(opIds[opIndex] ?? 0)) return false;
     const predecessor = predecessorOf[opIndex] ?? -1;
@@ -186,7 +186,7 @@ export class OrderSearch {
     if (writesUnreadValue[opIndex] === 0) return false;
     const keyIndex = table.accessKeyIndex[table.firstAccess[opIds[opIndex] ?? 0] ?? 0] ?? 0;
     const current = this.states.valueAt(this.#state, keyIndex);
-    if (current < 0 || isValueRead[current - partition.firstValue] === 1) return false;
+    if (current < 0 || isValueRead[current - partition.firstValueId] === 1) return false;
     return this.states.revisionAt(this.#state, keyIndex) < 0;
   }
 
@@ -199,7 +199,7 @@ export class OrderSearch {
     const end = table.firstAccess[opId + 1] ?? 0;
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
       const current = this.states.valueAt(this.#state, table.accessKeyIndex[access] ?? 0);
-      if (table.accessKind[access] === ACCESS_WRITE && current !== ANYTHING) return false;
+      if (table.accessKind[access] === ACCESS_WRITE && current !== UNKNOWN_VALUE) return false;
     }
     return true;
   }
@@ -211,18 +211,18 @@ export class OrderSearch {
     // Placing a valid read immediately never rules out a solution, so backtracking tries no
     // alternative to it.
     const isForced = isRequired && table.readOnly[opId] === 1 && state === this.#state;
-    this.#demand.remove(opId, isRequired);
+    this.#valueDemand.remove(opId, isRequired);
     if (!isForced) {
       this.#toggleHash(opIndex);
       if (!this.#keepsNeededValues(opId) || !this.#addToMemo(opIndex, state)) {
         this.#toggleHash(opIndex);
-        this.#demand.restore(opId, isRequired);
+        this.#valueDemand.restore(opId, isRequired);
         return false;
       }
       this.#toggleHash(opIndex);
     }
     this.#toggleHash(opIndex);
-    this.#unlink(opIndex);
+    this.#unlinkOperation(opIndex);
     this.#isPlaced[opIndex] = 1;
     this.#stackOpIndex[this.#depth] = opIndex;
     this.#stackState[this.#depth] = this.#state;
@@ -245,7 +245,7 @@ export class OrderSearch {
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
       if (table.accessKind[access] !== ACCESS_WRITE) continue;
       const current = this.states.valueAt(this.#state, table.accessKeyIndex[access] ?? 0);
-      if (current !== table.accessValue[access] && !this.#demand.mayOverwrite(current)) {
+      if (current !== table.accessValue[access] && !this.#valueDemand.mayOverwrite(current)) {
         return false;
       }
     }
@@ -264,11 +264,11 @@ export class OrderSearch {
    */
   #placedOpsKey(opIndex: number): string {
     const { events } = this.problem;
-    const last = Math.max(opIndex, this.#maxPlacedIndex());
-    let text = `${last}`;
+    const maxOpIndex = Math.max(opIndex, this.#maxPlacedIndex());
+    let text = `${maxOpIndex}`;
     for (let at = this.#next[this.#head] ?? 0; at !== this.#head; at = this.#next[at] ?? 0) {
       const event = events[at] ?? 0;
-      if (event > last) break;
+      if (event > maxOpIndex) break;
       if (event >= 0 && event !== opIndex) text += `,${event}`;
     }
     return text;
@@ -302,11 +302,11 @@ export class OrderSearch {
       this.#state = this.#stackState[this.#depth] ?? 0;
       this.#toggleHash(opIndex);
       this.#isPlaced[opIndex] = 0;
-      this.#demand.restore(this.problem.opIds[opIndex] ?? 0, isRequired);
+      this.#valueDemand.restore(this.problem.opIds[opIndex] ?? 0, isRequired);
       if (isRequired) this.#requiredLeft++;
-      this.#relink(opIndex);
+      this.#relinkOperation(opIndex);
       if (this.#stackForced[this.#depth] === 1) continue;
-      this.#eventIndex = this.#next[this.#callAt[opIndex] ?? 0] ?? 0;
+      this.#eventIndex = this.#next[this.#callEventIndexes[opIndex] ?? 0] ?? 0;
       return true;
     }
     return false;
@@ -317,26 +317,26 @@ export class OrderSearch {
     this.#hashLow ^= this.#zobristLow[opIndex] ?? 0;
   }
 
-  #unlink(opIndex: number): void {
-    this.#drop(this.#callAt[opIndex] ?? 0);
-    const at = this.#returnAt[opIndex] ?? -1;
-    if (at !== -1) this.#drop(at);
+  #unlinkOperation(opIndex: number): void {
+    this.#unlinkEvent(this.#callEventIndexes[opIndex] ?? 0);
+    const at = this.#returnEventIndexes[opIndex] ?? -1;
+    if (at !== -1) this.#unlinkEvent(at);
   }
 
-  #relink(opIndex: number): void {
-    const at = this.#returnAt[opIndex] ?? -1;
-    if (at !== -1) this.#putBack(at);
-    this.#putBack(this.#callAt[opIndex] ?? 0);
+  #relinkOperation(opIndex: number): void {
+    const at = this.#returnEventIndexes[opIndex] ?? -1;
+    if (at !== -1) this.#relinkEvent(at);
+    this.#relinkEvent(this.#callEventIndexes[opIndex] ?? 0);
   }
 
-  #drop(at: number): void {
+  #unlinkEvent(at: number): void {
     const next = this.#next[at] ?? 0;
     const previous = this.#previous[at] ?? 0;
     this.#next[previous] = next;
     this.#previous[next] = previous;
   }
 
-  #putBack(at: number): void {
+  #relinkEvent(at: number): void {
     this.#next[this.#previous[at] ?? 0] = at;
     this.#previous[this.#next[at] ?? 0] = at;
   }

@@ -1,10 +1,10 @@
-import { isLeftOut } from "../model/bound-indeterminate.ts";
+import { isExcludedFromSearch } from "../model/bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import type { OperationTable } from "../model/operation-table.ts";
 import {
   ABSENT,
-  aboveRevision,
-  ANYTHING,
+  unknownRevisionAbove,
+  UNKNOWN_VALUE,
   NO_REVISION,
   ACCESS_WRITE,
   ACCESS_MATCH,
@@ -60,14 +60,16 @@ export interface ChosenOperation {
 }
 
 /** The problem of ordering all operations of a partition, starting from the history's initial state. */
-export function partitionProblem(
+export function problemForPartition(
   compiled: CompiledHistory,
   partition: Partition,
 ): PlacementProblem {
   const { table } = compiled;
   const chosen: ChosenOperation[] = [];
   for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
-    if (!isLeftOut(table, opId)) chosen.push({ opId, required: table.required[opId] === 1 });
+    if (!isExcludedFromSearch(table, opId)) {
+      chosen.push({ opId, required: table.required[opId] === 1 });
+    }
   }
   return createProblem(compiled, partition, chosen, false);
 }
@@ -90,7 +92,7 @@ export function createProblem(
     opIds,
     required,
     otherBranch: pairBranches(table, opIds),
-    ...chainEquivalentWrites(table, { opIds, required }, isValueRead, partition.firstValue),
+    ...chainEquivalentWrites(table, { opIds, required }, isValueRead, partition.firstValueId),
     isValueRead,
     events: buildEvents(table, opIds, required),
     isInitialStateUnknown,
@@ -105,10 +107,10 @@ export function initialState(problem: PlacementProblem): {
   const { compiled, partition, isInitialStateUnknown } = problem;
   const { firstKeyIndex, endKeyIndex } = partition;
   if (isInitialStateUnknown) {
-    const width = endKeyIndex - firstKeyIndex;
+    const keyCount = endKeyIndex - firstKeyIndex;
     return {
-      values: new Int32Array(width).fill(ANYTHING),
-      revisions: new Int32Array(width).fill(aboveRevision(0)),
+      values: new Int32Array(keyCount).fill(UNKNOWN_VALUE),
+      revisions: new Int32Array(keyCount).fill(unknownRevisionAbove(0)),
     };
   }
   return {
@@ -138,17 +140,19 @@ function chainEquivalentWrites(
   table: OperationTable,
   { opIds, required }: { readonly opIds: Int32Array; readonly required: Uint8Array },
   isValueRead: Uint8Array,
-  firstValue: number,
+  firstValueId: number,
 ): { readonly predecessorOf: Int32Array; readonly writesUnreadValue: Uint8Array } {
   const predecessorOf = new Int32Array(opIds.length).fill(-1);
   const writesUnreadValue = new Uint8Array(opIds.length);
   const lastOpByEffect = new Map<string, number>();
   opIds.forEach((opId, opIndex) => {
     const access = table.firstAccess[opId] ?? 0;
-    const isSingle = (table.firstAccess[opId + 1] ?? 0) === access + 1;
-    if (required[opIndex] === 1 || !isSingle || table.accessKind[access] !== ACCESS_WRITE) return;
+    const hasSingleAccess = (table.firstAccess[opId + 1] ?? 0) === access + 1;
+    if (required[opIndex] === 1 || !hasSingleAccess || table.accessKind[access] !== ACCESS_WRITE) {
+      return;
+    }
     const value = table.accessValue[access] ?? ABSENT;
-    const isUnread = value >= 0 && isValueRead[value - firstValue] === 0;
+    const isUnread = value >= 0 && isValueRead[value - firstValueId] === 0;
     if (isUnread && table.accessRevision[access] === NO_REVISION) writesUnreadValue[opIndex] = 1;
     const valueKey =
       writesUnreadValue[opIndex] === 1 ? "spare" : `${value} ${table.accessRevision[access]}`;
@@ -162,16 +166,16 @@ function chainEquivalentWrites(
 /** For each value in the partition: 1 if some operation's read or condition depends on that value. */
 function findReadValues(
   table: OperationTable,
-  { firstValue, endValue }: Partition,
+  { firstValueId, endValueId }: Partition,
   opIds: Int32Array,
 ): Uint8Array {
-  const isValueRead = new Uint8Array(endValue - firstValue);
+  const isValueRead = new Uint8Array(endValueId - firstValueId);
   for (const opId of opIds) {
     const end = table.firstAccess[opId + 1] ?? 0;
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
       const value = table.accessValue[access] ?? ABSENT;
       if (table.accessKind[access] !== ACCESS_WRITE && value >= 0) {
-        isValueRead[value - firstValue] = 1;
+        isValueRead[value - firstValueId] = 1;
       }
     }
   }
@@ -188,12 +192,12 @@ function buildEvents(table: OperationTable, opIds: Int32Array, required: Uint8Ar
   const events = new Int32Array(opIds.length + opsByEndTime.length);
   let at = 0;
   let opIndex = 0;
-  for (const returning of opsByEndTime) {
-    const end = endOf(returning);
+  for (const returningOpIndex of opsByEndTime) {
+    const end = endOf(returningOpIndex);
     while (opIndex < opIds.length && (table.callTime[opIds[opIndex] ?? 0] ?? 0) <= end) {
       events[at++] = opIndex++;
     }
-    events[at++] = ~returning;
+    events[at++] = ~returningOpIndex;
   }
   while (opIndex < opIds.length) events[at++] = opIndex++;
   return events;
@@ -204,29 +208,29 @@ function buildEvents(table: OperationTable, opIds: Int32Array, required: Uint8Ar
  * many may write it. The search uses this to avoid dead ends: it does not overwrite a value that
  * must still be read, unless a remaining operation can write that value again.
  */
-export class ValueDemand {
+export class RemainingValueUses {
   readonly #table: OperationTable;
-  readonly #firstValue: number;
-  readonly #readers: Int32Array;
-  readonly #writers: Int32Array;
+  readonly #firstValueId: number;
+  readonly #readerCounts: Int32Array;
+  readonly #writerCounts: Int32Array;
 
   constructor(problem: PlacementProblem) {
     const { partition, opIds, required, table } = problem;
     this.#table = table;
-    this.#firstValue = partition.firstValue;
-    this.#readers = new Int32Array(partition.endValue - partition.firstValue);
-    this.#writers = new Int32Array(partition.endValue - partition.firstValue);
-    opIds.forEach((opId, opIndex) => this.#count(opId, required[opIndex] === 1, 1));
+    this.#firstValueId = partition.firstValueId;
+    this.#readerCounts = new Int32Array(partition.endValueId - partition.firstValueId);
+    this.#writerCounts = new Int32Array(partition.endValueId - partition.firstValueId);
+    opIds.forEach((opId, opIndex) => this.#adjustCounts(opId, required[opIndex] === 1, 1));
   }
 
   /** Call when an operation is placed. */
   remove(opId: number, isRequired: boolean): void {
-    this.#count(opId, isRequired, -1);
+    this.#adjustCounts(opId, isRequired, -1);
   }
 
   /** Call when a placement is undone. */
   restore(opId: number, isRequired: boolean): void {
-    this.#count(opId, isRequired, 1);
+    this.#adjustCounts(opId, isRequired, 1);
   }
 
   /**
@@ -235,21 +239,21 @@ export class ValueDemand {
    */
   mayOverwrite(value: number): boolean {
     if (value < 0) return true;
-    const at = value - this.#firstValue;
-    return (this.#readers[at] ?? 0) === 0 || (this.#writers[at] ?? 0) > 0;
+    const at = value - this.#firstValueId;
+    return (this.#readerCounts[at] ?? 0) === 0 || (this.#writerCounts[at] ?? 0) > 0;
   }
 
-  #count(opId: number, isRequired: boolean, by: number): void {
+  #adjustCounts(opId: number, isRequired: boolean, delta: number): void {
     const table = this.#table;
     const end = table.firstAccess[opId + 1] ?? 0;
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
       const value = table.accessValue[access] ?? ABSENT;
       if (value < 0) continue;
-      const at = value - this.#firstValue;
+      const at = value - this.#firstValueId;
       const kind = table.accessKind[access];
-      if (kind === ACCESS_WRITE) this.#writers[at] = (this.#writers[at] ?? 0) + by;
+      if (kind === ACCESS_WRITE) this.#writerCounts[at] = (this.#writerCounts[at] ?? 0) + delta;
       else if (kind === ACCESS_MATCH && isRequired) {
-        this.#readers[at] = (this.#readers[at] ?? 0) + by;
+        this.#readerCounts[at] = (this.#readerCounts[at] ?? 0) + delta;
       }
     }
   }

@@ -1,4 +1,4 @@
-import { isLeftOut } from "../model/bound-indeterminate.ts";
+import { isExcludedFromSearch } from "../model/bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import { OrderSearch } from "./order-search.ts";
 import type { ChosenOperation } from "./placement-problem.ts";
@@ -22,7 +22,7 @@ export interface Window {
 const STEPS_PER_SEARCH = 100_000;
 const STEPS_PER_LARGE_SEARCH = 5_000_000;
 /** The step limit of all searches together. */
-const STEPS_TOTAL = 15_000_000;
+const TOTAL_STEPS_MAX = 15_000_000;
 const SEARCHES_MAX = 2_000;
 /**
  * How many operations before a suspect are searched for a contradiction. The checker first replays
@@ -51,7 +51,7 @@ export type WindowHint =
  * also compares visited states exactly, so no hash collision can hide an order. A window without an
  * order therefore proves that the whole history has none.
  */
-export function smallestWindow(
+export function smallestViolatingWindow(
   compiled: CompiledHistory,
   partition: Partition,
   hint: WindowHint,
@@ -72,21 +72,23 @@ class Shrinker {
   }
 
   run(hint: WindowHint): Window | null {
-    const contradictingOps = this.#find(hint);
+    const contradictingOps = this.#findContradiction(hint);
     if (contradictingOps === null) return null;
-    return this.#finish(this.#dropOneByOne(this.#dropHalves(contradictingOps)));
+    return this.#toWindow(this.#dropOneByOne(this.#dropInChunks(contradictingOps)));
   }
 
-  #find(hint: WindowHint): readonly ChosenOperation[] | null {
-    if ("opIds" in hint) return this.#fromOps(hint.opIds);
-    return "suspect" in hint ? this.#fromSuspect(hint.suspect) : this.#fromPrefix(hint.validUntil);
+  #findContradiction(hint: WindowHint): readonly ChosenOperation[] | null {
+    if ("opIds" in hint) return this.#findAmongOps(hint.opIds);
+    return "suspect" in hint
+      ? this.#findNearSuspect(hint.suspect)
+      : this.#findInShortestPrefix(hint.validUntil);
   }
 
   /**
    * Looks for a contradiction among the last operations called before the suspect ended, allowing
    * any start state.
    */
-  #fromSuspect(suspect: number): readonly ChosenOperation[] | null {
+  #findNearSuspect(suspect: number): readonly ChosenOperation[] | null {
     const prefix = this.#opsUntil(this.#compiled.table.endTime[suspect] ?? 0);
     const shortest = this.#shortestSuffix(prefix, SUSPECT_OPS_MAX, STEPS_PER_SUSPECT);
     return shortest === prefix ? null : shortest;
@@ -96,7 +98,7 @@ class Shrinker {
    * Looks for a contradiction among the given operations. They are required: an order must include
    * them. All other writes are optional: an order may leave them out.
    */
-  #fromOps(opIds: readonly number[]): readonly ChosenOperation[] | null {
+  #findAmongOps(opIds: readonly number[]): readonly ChosenOperation[] | null {
     const wanted = new Set(opIds);
     const chosen = this.#opsUntil(Infinity).filter(
       ({ opId }) => wanted.has(opId) || this.#compiled.table.readOnly[opId] === 0,
@@ -106,33 +108,33 @@ class Shrinker {
       required: required && wanted.has(opId),
     }));
     if (this.#hasNoOrder(relaxed, false)) return this.#relevantOps(relaxed);
-    return this.#fromPrefix(-1);
+    return this.#findInShortestPrefix(-1);
   }
 
   /**
    * Finds the shortest prefix of the history that has no valid order, then drops operations from
    * its start as long as the contradiction remains.
    */
-  #fromPrefix(validUntil: number): readonly ChosenOperation[] | null {
-    const ends = this.#endsFrom(validUntil);
+  #findInShortestPrefix(validUntil: number): readonly ChosenOperation[] | null {
+    const endTimes = this.#endTimesFrom(validUntil);
     let low = 0;
     let high = 0;
     // Exponential search, because the first candidate is usually the answer.
-    while (high < ends.length - 1 && !this.#hasNoOrderUntil(ends[high] ?? 0)) {
+    while (high < endTimes.length - 1 && !this.#hasNoOrderUntil(endTimes[high] ?? 0)) {
       low = high + 1;
-      high = Math.min(ends.length - 1, high * 2 + 1);
+      high = Math.min(endTimes.length - 1, high * 2 + 1);
     }
-    if (!this.#hasNoOrderUntil(ends[high] ?? Infinity)) return null;
+    if (!this.#hasNoOrderUntil(endTimes[high] ?? Infinity)) return null;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#hasNoOrderUntil(ends[middle] ?? 0)) high = middle;
+      if (this.#hasNoOrderUntil(endTimes[middle] ?? 0)) high = middle;
       else low = middle + 1;
     }
-    return this.#shortestSuffix(this.#opsUntil(ends[high] ?? Infinity));
+    return this.#shortestSuffix(this.#opsUntil(endTimes[high] ?? Infinity));
   }
 
   /** The end times of the required operations that end at or after `time`, in ascending order. */
-  #endsFrom(time: number): number[] {
+  #endTimesFrom(time: number): number[] {
     const ends: number[] = [];
     for (const { opId, required } of this.#opsUntil(Infinity)) {
       const end = this.#compiled.table.endTime[opId] ?? Infinity;
@@ -150,7 +152,7 @@ class Shrinker {
     const { table } = this.#compiled;
     const chosen: ChosenOperation[] = [];
     for (let opId = this.#partition.firstOpId; opId < this.#partition.endOpId; opId++) {
-      if (isLeftOut(table, opId) || (table.callTime[opId] ?? 0) > time) continue;
+      if (isExcludedFromSearch(table, opId) || (table.callTime[opId] ?? 0) > time) continue;
       const required = this.#isCompleted(opId) && (table.endTime[opId] ?? Infinity) <= time;
       if (required || table.readOnly[opId] === 0) chosen.push({ opId, required });
     }
@@ -195,12 +197,12 @@ class Shrinker {
     return chosen;
   }
 
-  #dropHalves(ops: readonly ChosenOperation[]): readonly ChosenOperation[] {
+  #dropInChunks(ops: readonly ChosenOperation[]): readonly ChosenOperation[] {
     let kept = ops;
     for (let size = requiredOps(kept).length >>> 1; size >= 2; size >>>= 1) {
       const required = requiredOps(kept);
       for (let from = 0; from < required.length; from += size) {
-        kept = this.#without(kept, new Set(required.slice(from, from + size))) ?? kept;
+        kept = this.#tryDrop(kept, new Set(required.slice(from, from + size))) ?? kept;
       }
     }
     return kept;
@@ -208,12 +210,12 @@ class Shrinker {
 
   #dropOneByOne(ops: readonly ChosenOperation[]): readonly ChosenOperation[] {
     let kept = ops;
-    for (const opId of requiredOps(kept)) kept = this.#without(kept, new Set([opId])) ?? kept;
+    for (const opId of requiredOps(kept)) kept = this.#tryDrop(kept, new Set([opId])) ?? kept;
     return kept;
   }
 
   /** The operations without those in `dropped`, or null if they would then have an order. */
-  #without(
+  #tryDrop(
     ops: readonly ChosenOperation[],
     dropped: ReadonlySet<number>,
   ): readonly ChosenOperation[] | null {
@@ -233,20 +235,20 @@ class Shrinker {
     isInitialStateUnknown: boolean,
     stepsMax = STEPS_PER_SEARCH,
   ): boolean {
-    if (this.#steps > STEPS_TOTAL || this.#searches++ > SEARCHES_MAX) return false;
-    const search = this.#search(ops, isInitialStateUnknown);
+    if (this.#steps > TOTAL_STEPS_MAX || this.#searches++ > SEARCHES_MAX) return false;
+    const search = this.#createSearch(ops, isInitialStateUnknown);
     const outcome = search.run(stepsMax);
     this.#steps += search.steps;
     return outcome === "none";
   }
 
-  #search(
+  #createSearch(
     ops: readonly ChosenOperation[],
     isInitialStateUnknown: boolean,
     looksAhead = true,
   ): OrderSearch {
-    const useful = this.#relevantOps(ops);
-    const problem = createProblem(this.#compiled, this.#partition, useful, isInitialStateUnknown);
+    const relevant = this.#relevantOps(ops);
+    const problem = createProblem(this.#compiled, this.#partition, relevant, isInitialStateUnknown);
     return new OrderSearch(problem, { memo: "exact", looksAhead });
   }
 
@@ -254,10 +256,10 @@ class Shrinker {
     return relevantOps(this.#compiled, this.#partition, ops);
   }
 
-  #finish(ops: readonly ChosenOperation[]): Window | null {
+  #toWindow(ops: readonly ChosenOperation[]): Window | null {
     // Turn off look-ahead, which abandons a dead end early. The search then gets as far as the
     // operation that exposes the contradiction.
-    const search = this.#search(ops, this.#isInitialStateUnknown, false);
+    const search = this.#createSearch(ops, this.#isInitialStateUnknown, false);
     if (search.run(STEPS_PER_LARGE_SEARCH) !== "none") return null;
     const required = requiredOps(ops);
     const culprit = search.problem.opIds[search.unplaceableOpIndex()] ?? required.at(-1) ?? 0;
@@ -297,7 +299,7 @@ function relevantOps(
   ops: readonly ChosenOperation[],
 ): readonly ChosenOperation[] {
   const { readValues, anyWriteMatters, isReadAsAbsent } = dependenciesOf(table, partition, ops);
-  const isWanted = (access: number): boolean => {
+  const isNeededWrite = (access: number): boolean => {
     if (table.accessKind[access] !== ACCESS_WRITE) return false;
     const keyIndex = (table.accessKeyIndex[access] ?? 0) - partition.firstKeyIndex;
     const value = table.accessValue[access] ?? 0;
@@ -308,7 +310,7 @@ function relevantOps(
     if (required) return true;
     const end = table.firstAccess[opId + 1] ?? 0;
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
-      if (isWanted(access)) return true;
+      if (isNeededWrite(access)) return true;
     }
     return false;
   });

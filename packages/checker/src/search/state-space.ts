@@ -3,10 +3,10 @@ import { initialState } from "./placement-problem.ts";
 import type { OperationTable } from "../model/operation-table.ts";
 
 /** Maximum size of one search's state pool, in 32-bit integers: 256 MB. */
-const POOL_MAX: number = 2 ** 26;
+const POOL_MAX_INTS: number = 2 ** 26;
 
 /** Special results of `step`: the operation is not valid in that state, or the state pool is full. */
-export const NO_STATE = -1;
+export const INVALID_STEP = -1;
 export const POOL_FULL = -2;
 
 /**
@@ -40,7 +40,7 @@ export class StateSpace {
     this.#values = values;
     this.#revisions = revisions;
     this.#pool = new Int32Array(this.#keyCount * 2 * 16);
-    this.#intern();
+    this.#internWorkingCopy();
   }
 
   /**
@@ -48,11 +48,11 @@ export class StateSpace {
    * itself if the operation changes nothing.
    */
   step(state: number, opId: number): number {
-    this.#load(state);
+    this.#loadWorkingCopy(state);
     if (!this.#table.apply(opId, this.#values, this.#revisions, this.#firstKeyIndex)) {
-      return NO_STATE;
+      return INVALID_STEP;
     }
-    return this.#equalsWorkingCopy(state) ? state : this.#intern();
+    return this.#equalsWorkingCopy(state) ? state : this.#internWorkingCopy();
   }
 
   valueAt(state: number, keyIndex: number): number {
@@ -63,24 +63,26 @@ export class StateSpace {
     return this.#pool[(state * 2 + 1) * this.#keyCount + (keyIndex - this.#firstKeyIndex)] ?? 0;
   }
 
-  #load(state: number): void {
-    const from = state * this.#keyCount * 2;
+  #loadWorkingCopy(state: number): void {
+    const poolOffset = state * this.#keyCount * 2;
     for (let keyIndex = 0; keyIndex < this.#keyCount; keyIndex++) {
-      this.#values[keyIndex] = this.#pool[from + keyIndex] ?? 0;
-      this.#revisions[keyIndex] = this.#pool[from + this.#keyCount + keyIndex] ?? 0;
+      this.#values[keyIndex] = this.#pool[poolOffset + keyIndex] ?? 0;
+      this.#revisions[keyIndex] = this.#pool[poolOffset + this.#keyCount + keyIndex] ?? 0;
     }
   }
 
   #equalsWorkingCopy(state: number): boolean {
-    const from = state * this.#keyCount * 2;
+    const poolOffset = state * this.#keyCount * 2;
     for (let keyIndex = 0; keyIndex < this.#keyCount; keyIndex++) {
-      if (this.#pool[from + keyIndex] !== this.#values[keyIndex]) return false;
-      if (this.#pool[from + this.#keyCount + keyIndex] !== this.#revisions[keyIndex]) return false;
+      if (this.#pool[poolOffset + keyIndex] !== this.#values[keyIndex]) return false;
+      if (this.#pool[poolOffset + this.#keyCount + keyIndex] !== this.#revisions[keyIndex]) {
+        return false;
+      }
     }
     return true;
   }
 
-  #intern(): number {
+  #internWorkingCopy(): number {
     const mask = this.#slots.length - 1;
     let slot = this.#hash() & mask;
     for (;;) {
@@ -89,16 +91,16 @@ export class StateSpace {
       if (this.#equalsWorkingCopy(existingId)) return existingId;
       slot = (slot + 1) & mask;
     }
-    const size = this.#keyCount * 2;
-    const from = this.#stateCount * size;
-    if (from + size > POOL_MAX) return POOL_FULL;
-    if (from + size > this.#pool.length) {
-      const bigger = new Int32Array(this.#pool.length * 2);
-      bigger.set(this.#pool);
-      this.#pool = bigger;
+    const intsPerState = this.#keyCount * 2;
+    const poolOffset = this.#stateCount * intsPerState;
+    if (poolOffset + intsPerState > POOL_MAX_INTS) return POOL_FULL;
+    if (poolOffset + intsPerState > this.#pool.length) {
+      const grownPool = new Int32Array(this.#pool.length * 2);
+      grownPool.set(this.#pool);
+      this.#pool = grownPool;
     }
-    this.#pool.set(this.#values, from);
-    this.#pool.set(this.#revisions, from + this.#keyCount);
+    this.#pool.set(this.#values, poolOffset);
+    this.#pool.set(this.#revisions, poolOffset + this.#keyCount);
     this.#slots[slot] = ++this.#stateCount;
     if (this.#stateCount * 2 > this.#slots.length) this.#rehash();
     return this.#stateCount - 1;
@@ -117,7 +119,7 @@ export class StateSpace {
     this.#slots = new Int32Array(this.#slots.length * 2);
     const mask = this.#slots.length - 1;
     for (let state = 0; state < this.#stateCount; state++) {
-      this.#load(state);
+      this.#loadWorkingCopy(state);
       let slot = this.#hash() & mask;
       while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
       this.#slots[slot] = state + 1;

@@ -8,11 +8,11 @@ import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 
 /** Returns a commander parser for the name of a user or a role. */
-export function accessNameArgument(what: "user" | "role"): (text: string) => string {
+export function accessNameArgument(kind: "user" | "role"): (text: string) => string {
   return (text) => {
     if (isAccessName(text)) return text;
     // The error does not repeat the text, which may be a password typed in the wrong place.
-    throw new CommandError("usage", `that is not a valid name for a ${what}`, {
+    throw new CommandError("usage", `that is not a valid name for a ${kind}`, {
       why: ["a name has 1 to 64 of A-Z a-z 0-9 . _ - @, and starts with a letter or digit"],
     });
   };
@@ -26,7 +26,7 @@ export function readAccess(context: CommandContext): Promise<AccessInfo> {
  * Applies `changes` atomically. Resolves with the new access revision, the version number of the
  * cluster's users and roles.
  */
-export function requestChanges(
+export function sendAccessChanges(
   context: CommandContext,
   changes: readonly AuthChange[],
 ): Promise<number> {
@@ -43,10 +43,13 @@ export function requestChanges(
  * Adds advice to an error about a user or role that is missing or already exists. Null for any
  * other error.
  */
-function explainRefusal(error: RequestError, [first]: readonly AuthChange[]): CommandError | null {
+function explainRefusal(
+  error: RequestError,
+  [firstChange]: readonly AuthChange[],
+): CommandError | null {
   const toCommandError = (reason: ExitReason, ...remedies: string[]): CommandError =>
     new CommandError(reason, error.message, { try: remedies, cause: error });
-  const user = first !== undefined && "user" in first ? first.user : "USER";
+  const user = firstChange !== undefined && "user" in firstChange ? firstChange.user : "USER";
   switch (error.code) {
     case "userExists":
       return toCommandError(
@@ -66,33 +69,33 @@ function explainRefusal(error: RequestError, [first]: readonly AuthChange[]): Co
 }
 
 /** Applies `changes` together, and prints `message`. */
-export async function changeAccess(
+export async function changeAccessAndPrint(
   context: CommandContext,
   changes: readonly AuthChange[],
   message: string,
 ): Promise<void> {
-  const accessRevision = await requestChanges(context, changes);
+  const accessRevision = await sendAccessChanges(context, changes);
   context.printer.line(message);
   context.printer.document("AccessChange", { accessRevision: jsonCount(accessRevision) });
 }
 
 /** @throws CommandError `notFound`. */
 export function findUser({ users }: AccessInfo, name: string): UserInfo {
-  const user = users.find((one) => one.name === name);
+  const user = users.find((candidate) => candidate.name === name);
   if (user !== undefined) return user;
   throw notFoundError("user", name);
 }
 
 /** @throws CommandError `notFound`. */
 export function findRole({ roles }: AccessInfo, name: string): RoleInfo {
-  const role = roles.find((one) => one.name === name);
+  const role = roles.find((candidate) => candidate.name === name);
   if (role !== undefined) return role;
   throw notFoundError("role", name);
 }
 
-function notFoundError(what: "user" | "role", name: string): CommandError {
-  return new CommandError("notFound", `there is no ${what} ${name} that you may see`, {
+function notFoundError(kind: "user" | "role", name: string): CommandError {
+  return new CommandError("notFound", `there is no ${kind} ${name} that you may see`, {
     why: ["only the role root and the cluster key see other users and their roles"],
-    try: [`quorate ${what} list`],
+    try: [`quorate ${kind} list`],
   });
 }

@@ -21,7 +21,7 @@ export const BUILT_IN_ROLE_TEXTS: Readonly<Record<BuiltInRole, string>> = {
   application: "send commands and queries to an application",
 };
 
-const VERBS: Readonly<Record<PermissionType, string>> = {
+const PERMISSION_VERBS: Readonly<Record<PermissionType, string>> = {
   read: "read",
   write: "write",
   readwrite: "read and write",
@@ -29,18 +29,20 @@ const VERBS: Readonly<Record<PermissionType, string>> = {
 
 /** Describes a permission, for example `read and write keys that begin with "shop/"`. */
 export function permissionText(permission: KeyPermission): string {
-  return `${VERBS[permission.type]} ${rangeText(permission)}`;
+  return `${PERMISSION_VERBS[permission.type]} ${rangeText(permission)}`;
 }
 
 function rangeText({ key, rangeEnd }: KeyRange): string {
   if (rangeEnd.length === 0) return `the key ${describeKey(key)}`;
-  if (isZero(rangeEnd)) return isZero(key) ? "every key" : `keys from ${describeKey(key)} on`;
+  if (isSingleZeroByte(rangeEnd)) {
+    return isSingleZeroByte(key) ? "every key" : `keys from ${describeKey(key)} on`;
+  }
   const prefixEnd = Uint8Array.from(key, (byte, at) => (at === key.length - 1 ? byte + 1 : byte));
   if (Buffer.compare(prefixEnd, rangeEnd) === 0) return `keys that begin with ${describeKey(key)}`;
   return `keys from ${describeKey(key)} up to ${describeKey(rangeEnd)}`;
 }
 
-function isZero(bytes: Uint8Array): boolean {
+function isSingleZeroByte(bytes: Uint8Array): boolean {
   return bytes.length === 1 && bytes[0] === 0;
 }
 
@@ -99,7 +101,7 @@ export function unrecordedPeriods({ certificates }: UserInfo): IssuePeriod[] {
   return certificates.flatMap((record) => periodOfRecord(record) ?? []);
 }
 
-export function unrecordedText({ name }: UserInfo, { fromMs, untilMs }: IssuePeriod): string {
+export function unrecordedPeriodText({ name }: UserInfo, { fromMs, untilMs }: IssuePeriod): string {
   const revoke = `quorate user revoke-certificate ${name} ${UNRECORDED_SERIAL}`;
   return `Since a restore, also valid: certificates issued from ${isoTime(fromMs)} to ${isoTime(untilMs)}. To refuse them: ${revoke}`;
 }

@@ -12,7 +12,7 @@ import { sendRequestTo } from "../target/request.ts";
 import { fileFailure } from "../shell/file-failure.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { withHome } from "../input/input-file.ts";
+import { expandTilde } from "../input/input-file.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -50,12 +50,15 @@ export async function prepareCredentials(
 ): Promise<NewCredentials> {
   const target = resolveTarget(context);
   const key = requireClusterKey(target);
-  const path = out === "-" ? null : withHome(out);
+  const path = out === "-" ? null : expandTilde(out);
   const mode = path === null ? "create" : chooseWriteMode(path, user, key.clusterId);
   const statuses = await memberStatuses(context, target);
-  requireSameSigner(statuses, key);
-  const newest = statuses.toSorted((a, b) => b.configurationIndex - a.configurationIndex)[0];
-  const endpoints = newest?.members.map(({ address }) => address) ?? target.endpoints;
+  requireSameCa(statuses, key);
+  const statusWithNewestMembership = statuses.toSorted(
+    (a, b) => b.configurationIndex - a.configurationIndex,
+  )[0];
+  const endpoints =
+    statusWithNewestMembership?.members.map(({ address }) => address) ?? target.endpoints;
   const validity = days === undefined ? {} : { expiresAtMs: Date.now() + days * DAY_MS };
   const issued = await issueUserCertificate(key, { name: user, ...validity });
   const { clusterId } = key;
@@ -120,7 +123,7 @@ function memberStatuses(context: CommandContext, target: Target): Promise<NodeSt
  * Rejects a cluster key whose CA differs from a member's, as happens during a key rotation. The new
  * credentials would trust only this key's CA, and so would reject that member.
  */
-function requireSameSigner(statuses: readonly NodeStatus[], { signer }: ClusterKey): void {
+function requireSameCa(statuses: readonly NodeStatus[], { signer }: ClusterKey): void {
   const mismatchedMembers = statuses.filter(
     ({ security }) => (security?.signer ?? signer.id) !== signer.id,
   );

@@ -10,7 +10,7 @@ import { connectionSettings } from "../connection/connection-settings.ts";
 import { withFileErrors } from "../shell/file-failure.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { withHome } from "../input/input-file.ts";
+import { expandTilde } from "../input/input-file.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
 /**
@@ -19,7 +19,7 @@ import { quoteForShell } from "../shell/shell-word.ts";
  */
 export function writePemFiles(context: CommandContext, folder: string): void {
   const { ca, certificate, key } = userCredentials(context);
-  const root = resolve(withHome(folder));
+  const root = resolve(expandTilde(folder));
   const files = [
     { name: "cacert", path: join(root, "ca.pem"), text: ca },
     { name: "cert", path: join(root, "cert.pem"), text: certificate },

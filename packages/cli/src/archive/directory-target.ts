@@ -5,10 +5,10 @@ import { dirname, join, resolve } from "node:path";
 import { syncFolderAsync } from "@quorate/wire/files";
 
 import { CommandError } from "../shell/errors.ts";
-import { fileFailure, isPathMissing, systemCode } from "../shell/file-failure.ts";
+import { fileFailure, isPathMissing, systemErrorCode } from "../shell/file-failure.ts";
 import { PRIVATE_MODE } from "../shell/private-file.ts";
 import type { ArchiveTarget, TargetEntry, TargetFailure } from "./target.ts";
-import { compareEntries, requireSameBytes, TargetError, throwLostFile } from "./target.ts";
+import { compareEntries, requireSameBytes, TargetError, throwLocalFileMissing } from "./target.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
@@ -48,19 +48,19 @@ export class DirectoryTarget implements ArchiveTarget {
 
   async create(name: string, bytes: Uint8Array): Promise<void> {
     let isNew = true as boolean;
-    await this.#write(name, [bytes], async (partial, path) => {
-      isNew = await linkIfAbsent(partial, path);
+    await this.#write(name, [bytes], async (partialPath, path) => {
+      isNew = await linkIfAbsent(partialPath, path);
     });
     if (!isNew) await requireSameBytes(this, name, bytes);
   }
 
   async upload(name: string, file: string): Promise<void> {
-    await fs.access(file, fs.constants.R_OK).catch(throwLostFile);
+    await fs.access(file, fs.constants.R_OK).catch(throwLocalFileMissing);
     await this.#write(name, readChunks(file), fs.rename);
   }
 
   get(name: string): Promise<Uint8Array> {
-    return this.#withPath(name, "read", (path) => fs.readFile(path));
+    return this.#withTargetErrors(name, "read", (path) => fs.readFile(path));
   }
 
   async *stream(name: string): AsyncIterable<Uint8Array> {
@@ -75,7 +75,7 @@ export class DirectoryTarget implements ArchiveTarget {
   }
 
   async *list(folder: string): AsyncIterable<TargetEntry> {
-    yield* await this.#withPath(folder, "listed", async (path) => {
+    yield* await this.#withTargetErrors(folder, "listed", async (path) => {
       const names = (await fs.readdir(path).catch(this.#ignoreMissingObject)) ?? [];
       const entries: TargetEntry[] = [];
       for (const name of names.filter((one) => !one.startsWith("."))) {
@@ -89,7 +89,7 @@ export class DirectoryTarget implements ArchiveTarget {
   }
 
   delete(name: string): Promise<void> {
-    return this.#withPath(name, "deleted", async (path) => {
+    return this.#withTargetErrors(name, "deleted", async (path) => {
       await fs.unlink(path).catch(this.#ignoreMissingObject);
       let folder = dirname(path);
       while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
@@ -102,27 +102,27 @@ export class DirectoryTarget implements ArchiveTarget {
   #write(
     name: string,
     chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-    publish: (partial: string, path: string) => Promise<void>,
+    giveFinalName: (partialPath: string, path: string) => Promise<void>,
   ): Promise<void> {
-    return this.#withPath(name, "written", async (path) => {
+    return this.#withTargetErrors(name, "written", async (path) => {
       if (!this.#hasWritten) await makeFolder(this.#root);
       this.#hasWritten = true;
       await this.#removeLeftovers();
-      const partial = join(this.#root, PARTIAL_PREFIX + randomBytes(8).toString("hex"));
+      const partialPath = join(this.#root, PARTIAL_PREFIX + randomBytes(8).toString("hex"));
       try {
-        await using file = await fs.open(partial, "wx", PRIVATE_MODE);
+        await using file = await fs.open(partialPath, "wx", PRIVATE_MODE);
         await fs.writeFile(file, chunks, { signal: this.#signal });
         await file.sync();
         await makeFolder(dirname(path));
-        await publish(partial, path).catch(async (error: unknown) => {
+        await giveFinalName(partialPath, path).catch(async (error: unknown) => {
           // A deletion may have just removed the empty folder.
-          if (!isPathMissing(error) || !existsSync(partial)) throw error;
+          if (!isPathMissing(error) || !existsSync(partialPath)) throw error;
           await makeFolder(dirname(path));
-          await publish(partial, path);
+          await giveFinalName(partialPath, path);
         });
         await syncFolder(dirname(path));
       } finally {
-        await fs.rm(partial, { force: true });
+        await fs.rm(partialPath, { force: true });
       }
     });
   }
@@ -139,7 +139,11 @@ export class DirectoryTarget implements ArchiveTarget {
     }
   }
 
-  async #withPath<T>(name: string, action: string, work: (path: string) => Promise<T>): Promise<T> {
+  async #withTargetErrors<T>(
+    name: string,
+    action: string,
+    work: (path: string) => Promise<T>,
+  ): Promise<T> {
     try {
       this.#signal?.throwIfAborted();
       return await work(join(this.#root, name));
@@ -167,13 +171,13 @@ export class DirectoryTarget implements ArchiveTarget {
     if (action === "read" && this.#isObjectMissing(error)) {
       return new TargetError("missing", `${path} does not exist`, { cause: error });
     }
-    const explained = fileFailure(path, action, error);
-    if (!(explained instanceof CommandError)) return error;
+    const commandError = fileFailure(path, action, error);
+    if (!(commandError instanceof CommandError)) return error;
     const permanentCodes = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR"];
-    const failure: TargetFailure = permanentCodes.includes(systemCode(error) ?? "")
+    const failure: TargetFailure = permanentCodes.includes(systemErrorCode(error) ?? "")
       ? "denied"
       : "unreachable";
-    const { message, why, remedies } = explained;
+    const { message, why, remedies } = commandError;
     return new TargetError(failure, message, { why, try: remedies, cause: error });
   }
 }
@@ -184,17 +188,17 @@ async function* readChunks(path: string): AsyncIterable<Uint8Array> {
 }
 
 /** Returns false if `path` exists. */
-async function linkIfAbsent(partial: string, path: string): Promise<boolean> {
+async function linkIfAbsent(partialPath: string, path: string): Promise<boolean> {
   try {
-    await fs.link(partial, path);
+    await fs.link(partialPath, path);
   } catch (error) {
-    const code = systemCode(error) ?? "";
+    const code = systemErrorCode(error) ?? "";
     if (code === "EEXIST") return false;
     if (!["EPERM", "ENOTSUP", "ENOSYS"].includes(code)) throw error;
     // Without hard links (FAT, some network mounts), fall back to checking and renaming, which is
     // not atomic.
     if (existsSync(path)) return false;
-    await fs.rename(partial, path);
+    await fs.rename(partialPath, path);
   }
   return true;
 }
@@ -206,8 +210,12 @@ async function linkIfAbsent(partial: string, path: string): Promise<boolean> {
 async function makeFolder(folder: string): Promise<void> {
   const firstCreated = await fs.mkdir(folder, { recursive: true, mode: 0o700 });
   if (firstCreated === undefined) return;
-  for (let at = folder; at !== dirname(firstCreated); at = dirname(at)) {
-    await syncFolder(dirname(at));
+  for (
+    let createdFolder = folder;
+    createdFolder !== dirname(firstCreated);
+    createdFolder = dirname(createdFolder)
+  ) {
+    await syncFolder(dirname(createdFolder));
   }
 }
 

@@ -19,7 +19,7 @@ export interface HttpReply {
  * timer. One large write would look stalled, because a TLS socket reports nothing until the whole
  * write is done.
  */
-const PIECE_BYTES = 64 * 1024;
+const UPLOAD_PIECE_BYTES = 64 * 1024;
 /**
  * The slowest upload rate that the idle timeout tolerates: 128 kbit/s. Bytes that were written may
  * still sit in a kernel or proxy buffer, where their progress cannot be seen. So the idle timeout
@@ -54,8 +54,8 @@ export class HttpTransport {
    * progress.
    */
   exchange(url: URL, { body = new Uint8Array(0), ...options }: HttpRequest): Promise<HttpReply> {
-    const length = body.length === 0 ? {} : { "content-length": body.length };
-    const headers = { ...options.headers, ...length };
+    const contentLengthHeader = body.length === 0 ? {} : { "content-length": body.length };
+    const headers = { ...options.headers, ...contentLengthHeader };
     const outgoing = this.#protocol.request(url, { ...options, headers, agent: this.#agent });
     const { promise, resolve, reject } = Promise.withResolvers<HttpReply>();
     let timer: NodeJS.Timeout | undefined;
@@ -70,7 +70,7 @@ export class HttpTransport {
     const writeFrom = (offset: number): void => {
       if (outgoing.destroyed) return;
       restartIdleTimer(offset);
-      const piece = body.subarray(offset, offset + PIECE_BYTES);
+      const piece = body.subarray(offset, offset + UPLOAD_PIECE_BYTES);
       if (piece.length === 0) outgoing.end();
       else outgoing.write(piece, () => writeFrom(offset + piece.length));
     };

@@ -22,7 +22,7 @@ export function isTargetUrl(text: string): boolean {
   return /^[a-z][a-z\d+.-]*:\/\//iu.test(text);
 }
 
-const ADDRESS_PATTERNS = [
+const MISTYPED_ADDRESS_PATTERNS = [
   // s3:/bucket, host:9000/bucket and user@host:path, but not a folder name such as backup-12:30.
   /^(?![^/:]*[T_ -]\d\d:\d\d(?!\d))[^/]*:/u,
   // s3//bucket and s3;//bucket
@@ -50,7 +50,7 @@ function holdsArchive(folder: string): boolean {
  * @throws CommandError `usage`
  */
 export function rejectMistypedAddress(text: string): void {
-  if (isTargetUrl(text) || !ADDRESS_PATTERNS.some((pattern) => pattern.test(text))) return;
+  if (isTargetUrl(text) || !MISTYPED_ADDRESS_PATTERNS.some((pattern) => pattern.test(text))) return;
   if (holdsArchive(text)) return;
   // The error does not repeat the text, which may contain a password.
   throw new CommandError(

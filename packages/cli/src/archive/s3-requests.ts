@@ -6,7 +6,7 @@ import { AwsV4Signer } from "aws4fetch";
 
 import { type HttpReply, HttpTransport } from "./http-transport.ts";
 import type { S3Settings } from "./s3-settings.ts";
-import { elementsIn, textIn } from "./s3-xml.ts";
+import { elementsIn, elementText } from "./s3-xml.ts";
 import { TargetError } from "./target.ts";
 
 // The signing library's type declarations need these two DOM types, so they are declared here.
@@ -23,12 +23,12 @@ export interface S3Request {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
   /** Statuses besides 2xx that the caller handles. */
-  readonly accepts?: readonly number[];
+  readonly acceptedStatuses?: readonly number[];
   /**
    * The XML root element that a successful reply must have. The status alone is not enough: S3 can
    * send status 200 with an error or broken XML as the body.
    */
-  readonly root?: string;
+  readonly expectedXmlRoot?: string;
 }
 
 export interface S3Options {
@@ -40,16 +40,16 @@ export interface S3Options {
 
 interface S3Timing {
   /** How long a transfer may make no progress before it times out. */
-  readonly idleMs: number;
+  readonly idleTimeoutMs: number;
   /** The delay before each retry of a request. */
-  readonly retryMs: readonly number[];
+  readonly retryDelaysMs: readonly number[];
 }
 
-const TIMING: S3Timing = {
-  idleMs: 10_000,
-  retryMs: [50, 400, 1000, 2000, 4000, 4000, 8000, 10_000, 15_000, 15_000],
+const DEFAULT_TIMING: S3Timing = {
+  idleTimeoutMs: 10_000,
+  retryDelaysMs: [50, 400, 1000, 2000, 4000, 4000, 8000, 10_000, 15_000, 15_000],
 };
-const FAST_RETRIES = 2;
+const UNCONDITIONAL_RETRIES = 2;
 const PROXY_AUTHENTICATION_REQUIRED = 407;
 
 /** Error codes with a status below 500 that are worth a retry. */
@@ -65,7 +65,7 @@ const TRANSIENT_CODES = new Set([
  * A 403 is blamed on clock skew if our clock differs from the server's by more than this. S3
  * rejects signatures at a skew of 15 minutes.
  */
-const SKEW_MS = 5 * 60_000;
+const CLOCK_SKEW_THRESHOLD_MS = 5 * 60_000;
 
 export class S3Requests {
   readonly location: string;
@@ -77,13 +77,20 @@ export class S3Requests {
   #hasServerReplied = false;
   #clockOffsetMs = 0;
 
-  constructor(settings: S3Settings, { signal, failsFast = false, timing = TIMING }: S3Options) {
+  constructor(
+    settings: S3Settings,
+    { signal, failsFast = false, timing = DEFAULT_TIMING }: S3Options,
+  ) {
     this.location = `s3://${settings.bucket}/${settings.prefix}`.slice(0, -1);
     this.#settings = settings;
     this.#signal = signal;
     this.#timing = timing;
     this.#failsFast = failsFast;
-    this.#transport = new HttpTransport(new URL(settings.bucketUrl), settings.proxy, timing.idleMs);
+    this.#transport = new HttpTransport(
+      new URL(settings.bucketUrl),
+      settings.proxy,
+      timing.idleTimeoutMs,
+    );
   }
 
   /**
@@ -96,10 +103,10 @@ export class S3Requests {
       const outcome = await this.#attempt(request);
       if (!(outcome instanceof TargetError)) return outcome;
       this.#signal?.throwIfAborted();
-      const retryMs = this.#timing.retryMs[attempt];
-      if (outcome.failure !== "unreachable" || retryMs === undefined) throw outcome;
-      if (attempt >= FAST_RETRIES && !this.#shouldKeepRetrying(request)) throw outcome;
-      await pause(retryMs, null, { signal: this.#signal }).catch(() => null);
+      const retryDelayMs = this.#timing.retryDelaysMs[attempt];
+      if (outcome.failure !== "unreachable" || retryDelayMs === undefined) throw outcome;
+      if (attempt >= UNCONDITIONAL_RETRIES && !this.#shouldKeepRetrying(request)) throw outcome;
+      await pause(retryDelayMs, null, { signal: this.#signal }).catch(() => null);
     }
   }
 
@@ -135,12 +142,13 @@ export class S3Requests {
     }
     this.#hasServerReplied = true;
     const { status, body } = reply;
-    if (request.accepts?.includes(status) === true) return reply;
-    const isComplete =
-      request.root === undefined || elementsIn(String(body), request.root).length > 0;
-    if (status >= 200 && status < 300 && isComplete) return reply;
+    if (request.acceptedStatuses?.includes(status) === true) return reply;
+    const hasExpectedXmlRoot =
+      request.expectedXmlRoot === undefined ||
+      elementsIn(String(body), request.expectedXmlRoot).length > 0;
+    if (status >= 200 && status < 300 && hasExpectedXmlRoot) return reply;
     const serverMs = Date.parse(reply.headers.date ?? "");
-    if (status === 403 && Math.abs(serverMs - signedAtMs) > SKEW_MS) {
+    if (status === 403 && Math.abs(serverMs - signedAtMs) > CLOCK_SKEW_THRESHOLD_MS) {
       this.#clockOffsetMs = serverMs - Date.now();
       const why = [`this machine's clock differs from the server's, ${reply.headers.date}`];
       return new TargetError("unreachable", this.#failureMessage(request), { why });
@@ -151,9 +159,9 @@ export class S3Requests {
   #sign(request: S3Request, atMs: number): Promise<{ url: URL; headers: Headers }> {
     const { bucketUrl, prefix, region, credentials } = this.#settings;
     const { method, name, query = {}, body } = request;
-    const key = "list-type" in query ? "" : (prefix + name).split("/").map(encode).join("/");
-    const search = Object.entries(query).map(([field, value]) => `${field}=${encode(value)}`);
-    const digest = (algorithm: string): ReturnType<typeof createHash> =>
+    const key = "list-type" in query ? "" : (prefix + name).split("/").map(awsUriEncode).join("/");
+    const search = Object.entries(query).map(([field, value]) => `${field}=${awsUriEncode(value)}`);
+    const hashBody = (algorithm: string): ReturnType<typeof createHash> =>
       createHash(algorithm).update(body ?? "");
     return new AwsV4Signer({
       ...credentials,
@@ -165,9 +173,9 @@ export class S3Requests {
       headers: {
         ...request.headers,
         // Supply the body's hash, because the signing library otherwise leaves the body unsigned.
-        "x-amz-content-sha256": digest("sha256").digest("hex"),
+        "x-amz-content-sha256": hashBody("sha256").digest("hex"),
         // A bucket with Object Lock requires Content-MD5 on uploads.
-        ...(method === "PUT" ? { "content-md5": digest("md5").digest("base64") } : {}),
+        ...(method === "PUT" ? { "content-md5": hashBody("md5").digest("base64") } : {}),
       },
     }).sign();
   }
@@ -192,18 +200,18 @@ export class S3Requests {
     const { status, body } = reply;
     if (status === PROXY_AUTHENTICATION_REQUIRED) return this.#proxyError(request, status);
     const xml = body.toString("utf8", 0, 4096);
-    const code = textIn(xml, "Code") ?? "";
+    const code = elementText(xml, "Code") ?? "";
     // Require S3's NoSuchKey code: a 404 without it may come from a proxy, and does not show that
     // the object is missing.
     if (status === 404 && code === "NoSuchKey" && request.query === undefined) {
       return new TargetError("missing", `${this.location}/${request.name} does not exist`);
     }
     const detail =
-      code === "" ? "without a valid S3 reply" : `${code}: ${textIn(xml, "Message") ?? ""}`;
+      code === "" ? "without a valid S3 reply" : `${code}: ${elementText(xml, "Message") ?? ""}`;
     const why = [
       `${this.#transport.routeDescription} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`,
     ];
-    const region = expectedRegion(reply, xml);
+    const region = actualBucketRegion(reply, xml);
     if (region !== null && region !== this.#settings.region) {
       why.push(`the bucket is in ${region}, not in ${this.#settings.region}`);
       const remedies = [`export AWS_REGION=${region}`];
@@ -227,8 +235,8 @@ export class S3Requests {
 }
 
 /** The bucket's actual region, if a redirect or a signature error names it. */
-function expectedRegion({ status, headers }: HttpReply, xml: string): string | null {
-  const region = String(headers["x-amz-bucket-region"] ?? textIn(xml, "Region") ?? "");
+function actualBucketRegion({ status, headers }: HttpReply, xml: string): string | null {
+  const region = String(headers["x-amz-bucket-region"] ?? elementText(xml, "Region") ?? "");
   return [301, 400].includes(status) && /^[\w-]+$/u.test(region) ? region : null;
 }
 
@@ -240,7 +248,8 @@ function isTransient(status: number, code: string): boolean {
 }
 
 /** Percent-encodes as an AWS signature requires, which is stricter than `encodeURIComponent`. */
-function encode(text: string): string {
-  const escape = (one: string): string => `%${Buffer.from(one).toString("hex").toUpperCase()}`;
+function awsUriEncode(text: string): string {
+  const escape = (character: string): string =>
+    `%${Buffer.from(character).toString("hex").toUpperCase()}`;
   return encodeURIComponent(text).replaceAll(/[!'()*]/gu, escape);
 }

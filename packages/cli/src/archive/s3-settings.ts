@@ -39,23 +39,30 @@ function parseS3Location(text: string): S3Location {
  * Reads the settings from the `AWS_*` environment variables. Profiles and instance metadata are
  * never used for credentials.
  */
-export function readS3Settings(text: string, environment: Environment): S3Settings {
-  const location = parseS3Location(text);
-  const read = (variable: string, parse = parseSecret): string | null =>
+export function readS3Settings(archiveUrl: string, environment: Environment): S3Settings {
+  const location = parseS3Location(archiveUrl);
+  const readVariable = (variable: string, parse = parseSecret): string | null =>
     environmentValue(environment, variable, parse);
   const region =
-    read("AWS_REGION", parseRegion) ?? read("AWS_DEFAULT_REGION", parseRegion) ?? "us-east-1";
+    readVariable("AWS_REGION", parseRegion) ??
+    readVariable("AWS_DEFAULT_REGION", parseRegion) ??
+    "us-east-1";
   const endpoint =
-    read("AWS_ENDPOINT_URL_S3", parseEndpoint) ?? read("AWS_ENDPOINT_URL", parseEndpoint);
-  const accessKeyId = read("AWS_ACCESS_KEY_ID");
-  const secretAccessKey = read("AWS_SECRET_ACCESS_KEY");
-  const sessionToken = read("AWS_SESSION_TOKEN");
+    readVariable("AWS_ENDPOINT_URL_S3", parseEndpoint) ??
+    readVariable("AWS_ENDPOINT_URL", parseEndpoint);
+  const accessKeyId = readVariable("AWS_ACCESS_KEY_ID");
+  const secretAccessKey = readVariable("AWS_SECRET_ACCESS_KEY");
+  const sessionToken = readVariable("AWS_SESSION_TOKEN");
   if (accessKeyId === null || secretAccessKey === null) {
-    throw new CommandError("usage", `${text} needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`, {
-      why: [
-        "credentials are read only from the environment, not from a profile or an instance role",
-      ],
-    });
+    throw new CommandError(
+      "usage",
+      `${archiveUrl} needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`,
+      {
+        why: [
+          "credentials are read only from the environment, not from a profile or an instance role",
+        ],
+      },
+    );
   }
   const bucketUrl =
     endpoint === null ? amazonUrl(location.bucket, region) : `${endpoint}/${location.bucket}`;

@@ -2,14 +2,14 @@ import { type FileHandle, open } from "node:fs/promises";
 
 import { type S3Options, S3Requests } from "./s3-requests.ts";
 import type { S3Settings } from "./s3-settings.ts";
-import { elementsIn, textIn } from "./s3-xml.ts";
+import { elementsIn, elementText } from "./s3-xml.ts";
 import type { ArchiveTarget, TargetEntry } from "./target.ts";
 import {
   compareEntries,
   isTargetFailure,
   requireSameBytes,
   TargetError,
-  throwLostFile,
+  throwLocalFileMissing,
 } from "./target.ts";
 
 /**
@@ -23,9 +23,9 @@ const PARTS_MAX = 10_000;
  * An empty object, written to test whether the server supports conditional writes. It is never
  * deleted, and the leading dot hides it from `list`.
  */
-const PROBE = ".quorate-probe";
+const PROBE_OBJECT_NAME = ".quorate-probe";
 
-const IF_ABSENT = { "if-none-match": "*" };
+const IF_ABSENT_HEADERS = { "if-none-match": "*" };
 const PRECONDITION_FAILED = 412;
 const RANGE_NOT_SATISFIABLE = 416;
 const NOT_IMPLEMENTED = 501;
@@ -54,14 +54,14 @@ export class S3Target implements ArchiveTarget {
       method: "PUT",
       name,
       body,
-      headers: IF_ABSENT,
-      accepts: acceptedStatuses,
+      headers: IF_ABSENT_HEADERS,
+      acceptedStatuses: acceptedStatuses,
     });
     if (reply.status === PRECONDITION_FAILED) await requireSameBytes(this, name, body);
   }
 
   async upload(name: string, path: string): Promise<void> {
-    await using file = await open(path).catch(throwLostFile);
+    await using file = await open(path).catch(throwLocalFileMissing);
     const { size } = await file.stat();
     if (size <= PART_BYTES) return await this.put(name, await file.readFile());
     const expectedXmlRoot = "InitiateMultipartUploadResult";
@@ -69,9 +69,9 @@ export class S3Target implements ArchiveTarget {
       method: "POST",
       name,
       query: { uploads: "" },
-      root: expectedXmlRoot,
+      expectedXmlRoot: expectedXmlRoot,
     });
-    const query = { uploadId: textIn(String(initiateReply.body), "UploadId") ?? "" };
+    const query = { uploadId: elementText(String(initiateReply.body), "UploadId") ?? "" };
     try {
       const parts = await this.#uploadParts(name, query, file, size);
       const body = Buffer.from(
@@ -82,7 +82,7 @@ export class S3Target implements ArchiveTarget {
         name,
         query,
         body,
-        root: "CompleteMultipartUploadResult",
+        expectedXmlRoot: "CompleteMultipartUploadResult",
       });
     } catch (error) {
       // Abort the upload, because S3 bills for abandoned parts. If the abort fails too, only a
@@ -107,7 +107,7 @@ export class S3Target implements ArchiveTarget {
         name,
         headers: { range: `bytes=${offset}-${offset + PART_BYTES - 1}` },
         // For an empty object, even the first range is not satisfiable. That is not an error.
-        accepts: offset === 0 ? [RANGE_NOT_SATISFIABLE] : [],
+        acceptedStatuses: offset === 0 ? [RANGE_NOT_SATISFIABLE] : [],
       });
       if (status === RANGE_NOT_SATISFIABLE || body.length === 0) return;
       yield body;
@@ -120,33 +120,36 @@ export class S3Target implements ArchiveTarget {
     const name = folder === "" ? "" : `${folder}/`;
     const prefix = this.#prefix + name;
     const entries = new Map<string, TargetEntry>();
-    const add = (key: string | null, sizeBytes: number): void => {
-      const [, part, slash] = /^([^./][^/]*)(\/?)$/u.exec(key?.slice(prefix.length) ?? "") ?? [];
-      if (part !== undefined) {
-        entries.set(part + slash, { name: part, isFolder: slash === "/", sizeBytes });
+    const addEntry = (key: string | null, sizeBytes: number): void => {
+      const [, entryName, slash] =
+        /^([^./][^/]*)(\/?)$/u.exec(key?.slice(prefix.length) ?? "") ?? [];
+      if (entryName !== undefined) {
+        entries.set(entryName + slash, { name: entryName, isFolder: slash === "/", sizeBytes });
       }
     };
     for (let token = ""; ;) {
-      const page = token === "" ? {} : { "continuation-token": token };
-      const query = { "list-type": "2", prefix, delimiter: "/", ...page };
+      const continuationQuery = token === "" ? {} : { "continuation-token": token };
+      const query = { "list-type": "2", prefix, delimiter: "/", ...continuationQuery };
       const reply = await this.#requests.send({
         method: "GET",
         name,
         query,
-        root: "ListBucketResult",
+        expectedXmlRoot: "ListBucketResult",
       });
       const xml = String(reply.body);
-      for (const one of elementsIn(xml, "Contents")) {
-        add(textIn(one, "Key"), Number(textIn(one, "Size")));
+      for (const element of elementsIn(xml, "Contents")) {
+        addEntry(elementText(element, "Key"), Number(elementText(element, "Size")));
       }
-      for (const one of elementsIn(xml, "CommonPrefixes")) add(textIn(one, "Prefix"), 0);
+      for (const element of elementsIn(xml, "CommonPrefixes")) {
+        addEntry(elementText(element, "Prefix"), 0);
+      }
       // Only IsTruncated marks the end of the listing: earlier pages may be short or even empty.
-      if (textIn(xml, "IsTruncated") !== "true") break;
-      const next = textIn(xml, "NextContinuationToken") ?? "";
-      if (next === "" || next === token) {
-        throw this.#unsupported("listings of several pages (ListObjectsV2)");
+      if (elementText(xml, "IsTruncated") !== "true") break;
+      const nextToken = elementText(xml, "NextContinuationToken") ?? "";
+      if (nextToken === "" || nextToken === token) {
+        throw this.#unsupportedError("listings of several pages (ListObjectsV2)");
       }
-      token = next;
+      token = nextToken;
     }
     // Sort here, because not every server returns entries in Amazon's order.
     yield* [...entries.values()].toSorted(compareEntries);
@@ -197,16 +200,18 @@ export class S3Target implements ArchiveTarget {
     for (let attempt = 0; attempt < 2 && !this.#hasConditionalWrites; attempt += 1) {
       const { status } = await this.#requests.send({
         method: "PUT",
-        name: PROBE,
-        headers: IF_ABSENT,
-        accepts: acceptedStatuses,
+        name: PROBE_OBJECT_NAME,
+        headers: IF_ABSENT_HEADERS,
+        acceptedStatuses: acceptedStatuses,
       });
       this.#hasConditionalWrites ||= status === PRECONDITION_FAILED;
     }
-    if (!this.#hasConditionalWrites) throw this.#unsupported("conditional writes (If-None-Match)");
+    if (!this.#hasConditionalWrites) {
+      throw this.#unsupportedError("conditional writes (If-None-Match)");
+    }
   }
 
-  #unsupported(feature: string): TargetError {
+  #unsupportedError(feature: string): TargetError {
     return new TargetError("denied", `the server of ${this.location} does not support ${feature}`, {
       try: ["upgrade the server, or archive to a directory and copy that"],
     });

@@ -18,7 +18,7 @@ export function elementsIn(xml: string, name: string): string[] {
 }
 
 /** The text of the first element with this name. */
-export function textIn(xml: string, name: string): string | null {
+export function elementText(xml: string, name: string): string | null {
   const [raw] = elementsIn(xml, name);
   return raw?.replaceAll(/&(#x[\da-f]{1,5}|#\d{1,6}|[a-z]+);/giu, unescapeEntity) ?? null;
 }

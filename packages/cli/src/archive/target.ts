@@ -57,7 +57,7 @@ export interface ArchiveTarget {
  */
 export type TargetFailure = "missing" | "exists" | "denied" | "unreachable";
 
-const EXIT_REASONS = {
+const EXIT_REASON_BY_FAILURE = {
   missing: "notFound",
   exists: "localConflict",
   denied: "denied",
@@ -73,7 +73,7 @@ export class TargetError extends CommandError {
     message: string,
     options?: ConstructorParameters<typeof CommandError>[2],
   ) {
-    super(EXIT_REASONS[failure], message, options);
+    super(EXIT_REASON_BY_FAILURE[failure], message, options);
     this.failure = failure;
   }
 }
@@ -107,7 +107,7 @@ export async function requireSameBytes(
 }
 
 /** Fails an `upload` whose local file cannot be opened. */
-export function throwLostFile(cause: unknown): never {
+export function throwLocalFileMissing(cause: unknown): never {
   const message = `the local copy is lost: ${(cause as Error).message}`;
   throw new TargetError("missing", message, { cause });
 }

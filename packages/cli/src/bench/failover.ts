@@ -4,13 +4,13 @@ import type { QuorateClient } from "@quorate/client/lib";
 import { connect } from "../connection/connect.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { ClusterMonitor } from "../cluster/observation/cluster-monitor.ts";
-import { lock, targetOf } from "../target/local-nodes.ts";
+import { acquireClusterLock, targetOf } from "../target/local-nodes.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { launchNodes } from "../local-cluster/launch.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { ProcessIdentity } from "../process/process-identity.ts";
-import type { Latencies } from "./load.ts";
+import type { Latencies } from "./load-generator.ts";
 import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 /** The signal that kills, pauses or gracefully stops the node. */
@@ -26,7 +26,7 @@ export interface FailoverPlan {
 }
 
 /** Warm-up writes before each fault, so that the client is active when the node fails. */
-const WRITES_BEFORE = 20;
+const WARM_UP_WRITES = 20;
 const CLIENT_TIMEOUT_MS = 30_000;
 /** How long the cluster may take to elect a leader and catch up. */
 const SETTLE_TIMEOUT_MS = 60_000;
@@ -51,9 +51,9 @@ export async function measureFailover(
       timeoutMs: scaleIfSlow(CLIENT_TIMEOUT_MS),
       clientName: "quorate-bench",
     });
-    const writes = WRITES_BEFORE / scaleIfSlow(1);
+    const warmUpWrites = WARM_UP_WRITES / scaleIfSlow(1);
     try {
-      for (let write = 0; write < writes; write++) await client.put(plan.key, "before");
+      for (let write = 0; write < warmUpWrites; write++) await client.put(plan.key, "before");
       const beganMs = performance.now();
       const undo =
         plan.kind === "cut"
@@ -72,14 +72,14 @@ export async function measureFailover(
   }
 }
 
-type Undo = () => Promise<unknown>;
+type UndoFault = () => Promise<unknown>;
 
 /** Isolates a node from its peers. The partition expires by itself if this command is killed. */
 async function cutOff(
   client: QuorateClient,
   address: string,
   peers: readonly NodeId[],
-): Promise<Undo> {
+): Promise<UndoFault> {
   const rules = peers.flatMap((peer) =>
     (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
   );
@@ -93,7 +93,7 @@ function sendSignal(
   cluster: LocalCluster,
   id: NodeId,
   kind: FailoverSignal,
-): Undo | null {
+): UndoFault | null {
   const nodeProcess = cluster.signal(id, kind);
   return nodeProcess === null
     ? null
@@ -108,20 +108,20 @@ async function waitUntilStable(
   cluster: LocalCluster,
   signal: AbortSignal,
 ): Promise<{ leader: NodeId; nodes: ClusterReport["nodes"] }> {
-  const settledLeader = (report: ClusterReport): NodeId | null => {
+  const stableLeaderOf = (report: ClusterReport): NodeId | null => {
     const { leader, nodes } = report;
     const isCaughtUp = nodes.every(
       (node) => node.role !== null && (node.commitIndex ?? 0) >= (leader?.commitIndex ?? 0),
     );
     // Wait until the cluster tolerates a failure, since a node that just returned may not count
     // towards the quorum yet. Skip this for fewer than three nodes, which never tolerate one.
-    const isSettled = nodes.length < 3 || (report.lossesSafe ?? 0) > 0;
-    return isCaughtUp && isSettled ? (leader?.id ?? null) : null;
+    const isReadyForFault = nodes.length < 3 || (report.lossesSafe ?? 0) > 0;
+    return isCaughtUp && isReadyForFault ? (leader?.id ?? null) : null;
   };
   const monitor = new ClusterMonitor(targetOf(cluster));
   let leader: NodeId | null;
   try {
-    leader = await monitor.until(settledLeader, SETTLE_TIMEOUT_MS, signal);
+    leader = await monitor.until(stableLeaderOf, SETTLE_TIMEOUT_MS, signal);
     const { nodes } = monitor.report();
     if (leader !== null && nodes.length >= 3) return { leader, nodes };
   } finally {
@@ -162,7 +162,7 @@ async function restoreNode(
   }
   await cluster.waitForExit(nodeProcess, SETTLE_TIMEOUT_MS);
   cluster.recordExit(id, nodeProcess, `${kind} by quorate bench`);
-  using clusterLock = await lock(context, cluster.name, null);
+  using clusterLock = await acquireClusterLock(context, cluster.name, null);
   const rollbackReason = "quorate bench";
   await launchNodes(cluster, [id], {
     signal: null,

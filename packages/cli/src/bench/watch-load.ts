@@ -1,4 +1,10 @@
-import { type ClientPool, Latencies, Load, type LoadPlan, type LoadResult } from "./load.ts";
+import {
+  type ClientPool,
+  Latencies,
+  LoadGenerator,
+  type LoadPlan,
+  type LoadResult,
+} from "./load-generator.ts";
 
 export interface WatchPlan extends LoadPlan {
   readonly watchers: number;
@@ -31,7 +37,7 @@ export async function runWatchLoad(pool: ClientPool, plan: WatchPlan): Promise<W
       if (remainingEvents === 0) return;
     }
   });
-  const result = await new Load(plan).run((number) => {
+  const result = await new LoadGenerator(plan).run((number) => {
     putStartTimesMs.set(number, performance.now());
     return pool.clientFor(number).put(key, String(number).padEnd(valueBytes));
   });

@@ -14,7 +14,7 @@ import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { withHome } from "../input/input-file.ts";
+import { expandTilde } from "../input/input-file.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
 /** A cluster key on disk. */
@@ -29,8 +29,8 @@ export interface KeyFile {
 }
 
 /** The file that the command line names. @throws CommandError. */
-export function namedKeyFile(file: string): KeyFile {
-  const path = withHome(file);
+export function readNamedKeyFile(file: string): KeyFile {
+  const path = expandTilde(file);
   const key = readKeyFile(path);
   if (key !== null) return { path, key, commandArgument: ` ${quoteForShell(path)}` };
   throw new CommandError("notFound", `there is no file ${path}`);
@@ -42,11 +42,11 @@ export function namedKeyFile(file: string): KeyFile {
  * use the key as admin credentials. `target` is null if the endpoints of the key's cluster are
  * unknown.
  */
-export function keyAndTarget(
+export function resolveKeyAndTarget(
   context: CommandContext,
   keyPath: string | undefined,
 ): { readonly file: KeyFile; readonly target: Target | null } {
-  let file = keyPath === undefined ? null : namedKeyFile(keyPath);
+  let file = keyPath === undefined ? null : readNamedKeyFile(keyPath);
   const credentials =
     file === null
       ? context.options.credentials
@@ -58,18 +58,18 @@ export function keyAndTarget(
       try: ["give the key's file", "add --config FOLDER/quorate.json"],
     });
   }
-  file ??= { ...namedKeyFile(target.clusterKey ?? ""), commandArgument: "" };
+  file ??= { ...readNamedKeyFile(target.clusterKey ?? ""), commandArgument: "" };
   setConnectionSettings({ credentials: resolve(file.path) });
   const { clusterId } = file.key;
   const isOtherCluster = (target.clusterId ?? clusterId) !== clusterId;
   return {
     file,
-    target: target.rule === DEFAULT_ENDPOINT_SOURCE || isOtherCluster ? null : target,
+    target: target.endpointsSource === DEFAULT_ENDPOINT_SOURCE || isOtherCluster ? null : target,
   };
 }
 
 /** Replaces the key, unless another command has changed the file since it was read. */
-export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
+export function replaceKeyFile({ path, key }: KeyFile, newKey: ClusterKey): void {
   if (readKeyFile(path)?.cert !== key.cert) {
     throw new CommandError("localConflict", `${path} was changed by someone else meanwhile`, {
       try: [`quorate key status ${quoteForShell(path)}`],
@@ -80,10 +80,10 @@ export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
   // Overwriting the CA file in place keeps its permissions.
   const caPath = caPathOf(path);
   if (existsSync(caPath)) {
-    withFileErrors(caPath, "written", () => writeFileSync(caPath, next.ca.join("")));
+    withFileErrors(caPath, "written", () => writeFileSync(caPath, newKey.ca.join("")));
   }
   withFileErrors(path, "written", () =>
-    pki.writeSecretFile(path, pki.serializeClusterKey(next), "replace"),
+    pki.writeSecretFile(path, pki.serializeClusterKey(newKey), "replace"),
   );
 }
 
@@ -92,10 +92,15 @@ export function keyFields({
   path,
   key,
 }: Omit<KeyFile, "commandArgument">): Record<string, JsonValue> {
-  const fieldsOf = ({ id, expiresAtMs }: Authority): JsonValue => ({
+  const authorityFields = ({ id, expiresAtMs }: Authority): JsonValue => ({
     id,
     expiresAt: new Date(expiresAtMs).toISOString(),
   });
-  const previous = key.previous === null ? null : fieldsOf(key.previous);
-  return { file: resolve(path), clusterId: key.clusterId, signer: fieldsOf(key.signer), previous };
+  const previous = key.previous === null ? null : authorityFields(key.previous);
+  return {
+    file: resolve(path),
+    clusterId: key.clusterId,
+    signer: authorityFields(key.signer),
+    previous,
+  };
 }

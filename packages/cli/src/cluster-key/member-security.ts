@@ -24,7 +24,7 @@ export interface MemberSecurity {
   readonly problem: string | null;
 }
 
-const POLL_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /**
  * Polls every member until `isDone` holds and no request has timed out, or until `--timeout` has
@@ -48,7 +48,7 @@ export async function pollMemberSecurity(
     if ((!hasAnyTimedOut && isDone(members)) || performance.now() >= beganMs + options.timeoutMs) {
       return members;
     }
-    await delay(POLL_MS);
+    await delay(POLL_INTERVAL_MS);
   }
 }
 
@@ -73,7 +73,11 @@ function describeProblem(answer: NodeAnswer): string {
   }
 }
 
-export function memberFields({ id, security, problem }: MemberSecurity): Record<string, JsonValue> {
+export function memberSecurityJsonFields({
+  id,
+  security,
+  problem,
+}: MemberSecurity): Record<string, JsonValue> {
   const { mode = null, signer = null, trusted = [] } = security ?? {};
   return { id, mode, signer, trusted, problem };
 }
@@ -117,15 +121,19 @@ export function affectedUsers(
   // A restore loses the records of certificates that were issued after the backup.
   // `unrecordedPeriods` lists those time spans. The CA of such a certificate is unknown, so assume
   // that it is the previous CA.
-  const hasOld = (user: UserInfo): boolean =>
+  const mayHaveOldCertificate = (user: UserInfo): boolean =>
     hasCertificateFrom(user, previous?.id) ||
     (!user.hasPassword && unrecordedPeriods(user).length > 0);
-  const names = (matches: (user: UserInfo) => boolean): string[] =>
+  const userNamesWhere = (matches: (user: UserInfo) => boolean): string[] =>
     previous === null ? [] : users.filter(matches).map(({ name }) => name);
   return {
-    onlyOld: names((user) => hasOld(user) && !hasCertificateFrom(user, signer.id)),
-    alsoOld: names((user) => hasOld(user) && hasCertificateFrom(user, signer.id)),
-    withPassword: names((user) => user.hasPassword),
+    onlyOld: userNamesWhere(
+      (user) => mayHaveOldCertificate(user) && !hasCertificateFrom(user, signer.id),
+    ),
+    alsoOld: userNamesWhere(
+      (user) => mayHaveOldCertificate(user) && hasCertificateFrom(user, signer.id),
+    ),
+    withPassword: userNamesWhere((user) => user.hasPassword),
   };
 }
 
@@ -141,15 +149,15 @@ export function describeUsers({ onlyOld, alsoOld, withPassword }: AffectedUsers)
   );
 }
 
-export function copyKeyInstruction({ path }: KeyFile, to: string): string {
-  return `Copy ${path} to ${to}. A node reads it within seconds; under systemd, restart the nodes one at a time.`;
+export function copyKeyInstruction({ path }: KeyFile, destination: string): string {
+  return `Copy ${path} to ${destination}. A node reads it within seconds; under systemd, restart the nodes one at a time.`;
 }
 
 export function issueCredentialsCommand(user: string): string {
   return `quorate user credentials ${user} --out ${user}.creds`;
 }
 
-export function printSteps(printer: Printer, steps: readonly string[]): void {
+export function printNextSteps(printer: Printer, steps: readonly string[]): void {
   if (steps.length > 0) printer.line("Next:");
   for (const line of steps.flatMap(suggestionLines)) {
     printer.line(`  ${printer.hints.rewrite(line)}`);

@@ -7,7 +7,7 @@ export interface Target {
    * Where the endpoints came from, for error messages: `from --endpoints`, `the local cluster
    * "demo"`, …
    */
-  readonly rule: string;
+  readonly endpointsSource: string;
   /** Null if the endpoints do not come from a local cluster. */
   readonly cluster: LocalCluster | null;
   /**

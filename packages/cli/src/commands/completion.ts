@@ -43,7 +43,7 @@ function nodeIdsOf(stateRoot: string, clusterName: string): string[] {
  * Removes the "=" words that Bash produces by splitting `--name=value` into three words. A trailing
  * "=" becomes an empty word, which is the value to complete.
  */
-function wordsFrom(shell: Shell, words: readonly string[]): readonly string[] {
+function withoutBashEqualsWords(shell: Shell, words: readonly string[]): readonly string[] {
   if (shell !== "bash") return words;
   return words.flatMap((word, at) => {
     if (word !== "=") return [word];
@@ -52,29 +52,33 @@ function wordsFrom(shell: Shell, words: readonly string[]): readonly string[] {
 }
 
 export function addCompletionCommand({ program, runAction }: CommandLine): void {
-  const shell = (): Argument =>
+  const shellArgument = (): Argument =>
     new Argument("<shell>", "the shell to complete for").choices(SHELLS);
   program
     .command("completion")
     .summary("print a shell script for tab completion")
     .description("Prints a shell script that completes commands, flags, clusters and nodes.")
-    .addArgument(shell())
+    .addArgument(shellArgument())
     .addHelpText("after", EXAMPLES)
-    .action((name: Shell) =>
-      runAction(({ printer, commandPrefix, script }) => {
+    .action((shellName: Shell) =>
+      runAction(({ printer, commandPrefix, scriptPath }) => {
         // Prefer the name on PATH, which still works after an update has moved the files.
-        const invocation = commandPrefix === "quorate" ? commandPrefix : quoteForShell(script);
-        printer.bytes(completionScript(name, invocation));
+        const invocation = commandPrefix === "quorate" ? commandPrefix : quoteForShell(scriptPath);
+        printer.bytes(completionScript(shellName, invocation));
       }),
     );
   program
     .command("complete", { hidden: true })
     .description("Used by the `completion` script: prints the candidates for the last word.")
-    .addArgument(shell())
+    .addArgument(shellArgument())
     .argument("[words...]")
-    .action((name: Shell, words: readonly string[]) =>
+    .action((shellName: Shell, words: readonly string[]) =>
       runAction((context) => {
-        const candidates = complete(program, wordsFrom(name, words), knownNames(context));
+        const candidates = complete(
+          program,
+          withoutBashEqualsWords(shellName, words),
+          knownNames(context),
+        );
         const lines =
           candidates === "files"
             ? [COMPLETE_FILES_MARKER]

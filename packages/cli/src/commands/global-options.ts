@@ -24,7 +24,7 @@ export interface RawGlobalOptions {
 }
 
 /** Parses a timeout, which must be above 0. */
-function timeoutArgument(text: string): number {
+function parseTimeoutArgument(text: string): number {
   const durationMs = durationArgument(text);
   if (durationMs > 0) return durationMs;
   throw new CommandError("usage", `"${text}" is too short: a timeout must be above 0`, {
@@ -32,7 +32,7 @@ function timeoutArgument(text: string): number {
   });
 }
 
-function outputArgument(text: string): OutputFormat {
+function parseOutputArgument(text: string): OutputFormat {
   const format = OUTPUT_FORMATS.find((known) => known === text);
   if (format !== undefined) return format;
   throw new CommandError("usage", `"${text}" is not an output format`, {
@@ -41,14 +41,14 @@ function outputArgument(text: string): OutputFormat {
 }
 
 export function addGlobalOptions(program: Command): void {
-  const endpoints = (text: string): string[] => parseEndpoints(text, "--endpoints");
+  const parseEndpointsFlag = (text: string): string[] => parseEndpoints(text, "--endpoints");
   program
     .optionsGroup("Global options:")
     .addOption(
       new Option(
         "--endpoints <host:port,…>",
         "nodes to connect to (env QUORATE_ENDPOINTS)",
-      ).argParser(endpoints),
+      ).argParser(parseEndpointsFlag),
     )
     .addOption(
       new Option("--name <cluster>", "name of the local cluster (env QUORATE_CLUSTER)").argParser(
@@ -58,12 +58,12 @@ export function addGlobalOptions(program: Command): void {
     .option(
       "--credentials <file>",
       "credentials file or cluster key (env QUORATE_CREDENTIALS)",
-      fileArgument,
+      parseFileArgument,
     )
     .option(
       "--config <file>",
       "use the nodes and key of this configuration (env QUORATE_CONFIG)",
-      fileArgument,
+      parseFileArgument,
     )
     .option("--user <name>", "log in with a password, from a prompt or env QUORATE_PASSWORD")
     .addOption(
@@ -72,25 +72,25 @@ export function addGlobalOptions(program: Command): void {
         "how long to wait for a reply: 500ms, 5s, 1m (env QUORATE_TIMEOUT)",
       )
         .default(5_000, "5s")
-        .argParser(timeoutArgument),
+        .argParser(parseTimeoutArgument),
     )
     .addOption(
       new Option("-o, --output <format>", `${OUTPUT_FORMATS.join(", ")} (env QUORATE_OUTPUT)`)
         .default("simple")
-        .argParser(outputArgument),
+        .argParser(parseOutputArgument),
     )
-    .option("-w, --write-out <format>", "etcdctl's name for --output", outputArgument)
-    .option("--command-timeout <time>", "etcdctl's name for --timeout", timeoutArgument)
+    .option("-w, --write-out <format>", "etcdctl's name for --output", parseOutputArgument)
+    .option("--command-timeout <time>", "etcdctl's name for --timeout", parseTimeoutArgument)
     .option("--hex", "print keys and values as \\x68\\x69, except in JSON", false)
     .option("--no-color", "disable colours (env NO_COLOR)")
     .option("-q, --quiet", "print only results and errors", false)
     .option("-v, --verbose", "log the choice of endpoints and failed attempts to stderr", false)
     .helpOption("-h, --help", "show help for a command");
   program.on("option:write-out", (text: string) =>
-    program.setOptionValueWithSource("output", outputArgument(text), "cli"),
+    program.setOptionValueWithSource("output", parseOutputArgument(text), "cli"),
   );
   program.on("option:command-timeout", (text: string) =>
-    program.setOptionValueWithSource("timeout", timeoutArgument(text), "cli"),
+    program.setOptionValueWithSource("timeout", parseTimeoutArgument(text), "cli"),
   );
 }
 
@@ -98,14 +98,17 @@ export function addGlobalOptions(program: Command): void {
 export function readGlobalOptions(program: Command, environment: Environment): GlobalOptions {
   const raw = program.opts<RawGlobalOptions>();
   const isOnCommandLine = (name: string): boolean => program.getOptionValueSource(name) === "cli";
-  const orFromEnvironment = <T>(
+  const readFlagOrEnvironment = <T>(
     name: keyof RawGlobalOptions,
-    flag: T,
+    flagValue: T,
     variable: string,
     parse: (text: string) => T,
-  ): T => (isOnCommandLine(name) ? flag : (environmentValue(environment, variable, parse) ?? flag));
-  const file = (name: "credentials" | "config", variable: string): FileOption | null => {
-    const path = orFromEnvironment(name, raw[name] ?? null, variable, (text) => text);
+  ): T =>
+    isOnCommandLine(name)
+      ? flagValue
+      : (environmentValue(environment, variable, parse) ?? flagValue);
+  const readFileOption = (name: "credentials" | "config", variable: string): FileOption | null => {
+    const path = readFlagOrEnvironment(name, raw[name] ?? null, variable, (text) => text);
     if (path === null) return null;
     return {
       path,
@@ -115,19 +118,24 @@ export function readGlobalOptions(program: Command, environment: Environment): G
   };
   const givenTimeoutMs = isOnCommandLine("timeout")
     ? raw.timeout
-    : environmentValue(environment, "QUORATE_TIMEOUT", timeoutArgument);
+    : environmentValue(environment, "QUORATE_TIMEOUT", parseTimeoutArgument);
   return {
     endpoints: raw.endpoints ?? null,
-    credentials: file("credentials", "QUORATE_CREDENTIALS"),
-    config: file("config", "QUORATE_CONFIG"),
+    credentials: readFileOption("credentials", "QUORATE_CREDENTIALS"),
+    config: readFileOption("config", "QUORATE_CONFIG"),
     user: raw.user?.split(":", 1)[0] ?? null,
-    clusterName: orFromEnvironment("name", raw.name ?? null, "QUORATE_CLUSTER", checkClusterName),
+    clusterName: readFlagOrEnvironment(
+      "name",
+      raw.name ?? null,
+      "QUORATE_CLUSTER",
+      checkClusterName,
+    ),
     isClusterNameFromFlag: isOnCommandLine("name"),
     givenTimeoutMs,
     get timeoutMs() {
       return givenTimeoutMs ?? scaleIfSlow(raw.timeout);
     },
-    output: orFromEnvironment("output", raw.output, "QUORATE_OUTPUT", outputArgument),
+    output: readFlagOrEnvironment("output", raw.output, "QUORATE_OUTPUT", parseOutputArgument),
     hex: raw.hex,
     color: raw.color,
     quiet: raw.quiet,
@@ -142,7 +150,7 @@ export function readGlobalOptions(program: Command, environment: Environment): G
  * - The file's contents in place of its path. The CLI repeats these flags in the commands that it
  * suggests, so it would print the secret.
  */
-function fileArgument(text: string): string {
+function parseFileArgument(text: string): string {
   if (text.trim() !== "" && !/^\s*\{|-----BEGIN /u.test(text)) return text;
   throw new CommandError("usage", "--credentials and --config take the path of a file", {
     try: ["--credentials shop.creds", "--config prod/quorate.json"],
@@ -150,7 +158,7 @@ function fileArgument(text: string): string {
 }
 
 /** The flags that give another command the same credentials, except for the password. */
-export function accessFlags({ config, credentials, user }: GlobalOptions): string[] {
+export function credentialFlags({ config, credentials, user }: GlobalOptions): string[] {
   const files = [config, credentials].flatMap((file) =>
     file?.isFromFlag === true ? [file.source, file.path] : [],
   );

@@ -9,7 +9,7 @@ import type { CommandLine } from "../input/command-line.ts";
 export interface CommandFile {
   readonly names: readonly string[];
   readonly aliases?: readonly string[];
-  readonly load: () => Promise<(line: CommandLine) => void>;
+  readonly load: () => Promise<(commandLine: CommandLine) => void>;
 }
 
 interface CommandGroup {
@@ -182,23 +182,26 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
 ];
 
 /** Commands that need to know all other commands. */
-const NEED_ALL_COMMANDS = ["help", "complete"];
+const COMMANDS_THAT_LOAD_ALL = ["help", "complete"];
 
 /** Adds every command to the program. */
-export function addAllCommands(line: CommandLine): Promise<void> {
-  return addFiles(line, () => true);
+export function addAllCommands(commandLine: CommandLine): Promise<void> {
+  return registerCommandFiles(commandLine, () => true);
 }
 
 /**
  * Loads only the command that `args` names, and registers just the names of the others. Loading all
  * of them takes longer than most commands run.
  */
-export function addCommandsFor(line: CommandLine, args: readonly string[]): Promise<void> {
-  const { name, wantsVersion } = preparseArgs(line.program, args);
+export function addCommandsFor(commandLine: CommandLine, args: readonly string[]): Promise<void> {
+  const { name, wantsVersion } = preparseArgs(commandLine.program, args);
   const files = COMMAND_GROUPS.flatMap((group) => group.files);
-  const named = files.find(({ names, aliases }) => [...names, ...(aliases ?? [])].includes(name));
-  const needsAll = named === undefined ? !wantsVersion : NEED_ALL_COMMANDS.includes(name);
-  return addFiles(line, (file) => needsAll || file === named);
+  const requestedFile = files.find(({ names, aliases }) =>
+    [...names, ...(aliases ?? [])].includes(name),
+  );
+  const needsAll =
+    requestedFile === undefined ? !wantsVersion : COMMANDS_THAT_LOAD_ALL.includes(name);
+  return registerCommandFiles(commandLine, (file) => needsAll || file === requestedFile);
 }
 
 interface PreparsedArgs {
@@ -215,21 +218,26 @@ interface PreparsedArgs {
  * know the global options, because they and their values may precede the name.
  */
 function preparseArgs(program: Command, args: readonly string[]): PreparsedArgs {
-  const reader = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
-  for (const option of program.options) reader.addOption(option);
+  const globalOptionsParser = new Command()
+    .exitOverride()
+    .configureOutput({ writeErr: () => undefined });
+  for (const option of program.options) globalOptionsParser.addOption(option);
   try {
-    const { operands } = reader.parseOptions([...args]);
-    return { name: operands[0] ?? "", wantsVersion: reader.opts()["version"] === true };
+    const { operands } = globalOptionsParser.parseOptions([...args]);
+    return {
+      name: operands[0] ?? "",
+      wantsVersion: globalOptionsParser.opts()["version"] === true,
+    };
   } catch {
     return { name: "", wantsVersion: false };
   }
 }
 
-async function addFiles(
-  line: CommandLine,
+async function registerCommandFiles(
+  commandLine: CommandLine,
   isNeeded: (file: CommandFile) => boolean,
 ): Promise<void> {
-  const { program } = line;
+  const { program } = commandLine;
   program.description("Quorate: a Raft cluster that survives kill -9").usage("<command> [options]");
   const files = COMMAND_GROUPS.flatMap((group) => group.files).filter(isNeeded);
   const loaded = await Promise.all(files.map(async (file) => [file, await file.load()] as const));
@@ -237,8 +245,8 @@ async function addFiles(
   for (const group of COMMAND_GROUPS) {
     program.commandsGroup(group.title);
     for (const file of group.files) {
-      const add = registerByFile.get(file);
-      if (add !== undefined) add(line);
+      const register = registerByFile.get(file);
+      if (register !== undefined) register(commandLine);
       else for (const name of file.names) program.command(name);
     }
   }

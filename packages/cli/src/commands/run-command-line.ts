@@ -15,7 +15,7 @@ import { exitCodeOf } from "../shell/exit-codes.ts";
 import { Hints } from "../shell/hints.ts";
 import { CLUSTER_NAME_DEFAULT } from "../target/resolve-target.ts";
 import {
-  accessFlags,
+  credentialFlags,
   addGlobalOptions,
   readGlobalOptions,
   type RawGlobalOptions,
@@ -30,7 +30,7 @@ const CREDENTIALS_HINT =
   "--credentials FILE   (one PEM file with the certificate, its key and the CA)";
 
 /** Our equivalents of etcdctl commands and flags that this program lacks. */
-const EQUIVALENTS: Readonly<Record<string, string>> = {
+const ETCDCTL_EQUIVALENTS: Readonly<Record<string, string>> = {
   endpoint: "quorate status",
   alarm: "quorate status",
   check: "quorate bench put",
@@ -49,7 +49,7 @@ function printerFor(processContext: ProcessContext, options: GlobalOptions, hint
   const { stdout, stderr, environment } = processContext;
   const { color, quiet, verbose } = options;
   if (options.endpoints !== null) hints.setEndpoints(options.endpoints);
-  hints.setAccessFlags(accessFlags(options));
+  hints.setAccessFlags(credentialFlags(options));
   const { clusterName } = options;
   if (clusterName !== null && clusterName !== CLUSTER_NAME_DEFAULT) hints.setCluster(clusterName);
   return new Printer({
@@ -97,8 +97,8 @@ function toCommandError(error: unknown, program: Command): CommandError {
   // which is usually the cause.
   if (error instanceof SuppressedError) return toCommandError(error.suppressed, program);
   if (error instanceof CommanderError) return usageError(error, program);
-  const denied = error instanceof RequestError ? explainDenial(error, null) : null;
-  if (denied !== null) return denied;
+  const accessDeniedError = error instanceof RequestError ? explainDenial(error, null) : null;
+  if (accessDeniedError !== null) return accessDeniedError;
   const message = error instanceof Error ? error.message : String(error);
   return new CommandError("failed", message, { cause: error });
 }
@@ -175,7 +175,7 @@ export async function runCommandLine(
     return exitCode;
   } catch (error) {
     if (isHelpOrVersion(error)) return exitCodeOf("done");
-    if (isWithoutCommand(error)) {
+    if (isMissingSubcommand(error)) {
       (commandNamed(program, program.args[0]) ?? program).outputHelp();
       return exitCodeOf("done");
     }
@@ -188,7 +188,7 @@ function isHelpOrVersion(error: unknown): boolean {
 }
 
 /** A bare `quorate` or `quorate member` prints its help and succeeds. */
-function isWithoutCommand(error: unknown): boolean {
+function isMissingSubcommand(error: unknown): boolean {
   return error instanceof CommanderError && error.code === "commander.help";
 }
 
@@ -226,7 +226,7 @@ function reportFailure(error: unknown, context: FailureContext): number {
 /** Suggests the equivalent of an unknown command or flag, if it is one of etcdctl's. */
 function etcdctlEquivalents(message: string, command = ""): string[] {
   const { word = "" } = /^unknown (?:command|option) '(?<word>[^'=]+)/u.exec(message)?.groups ?? {};
-  return Object.entries(EQUIVALENTS).flatMap(([etcdctlName, equivalent]) =>
+  return Object.entries(ETCDCTL_EQUIVALENTS).flatMap(([etcdctlName, equivalent]) =>
     etcdctlName === word || etcdctlName === `${command} ${word}` ? [equivalent] : [],
   );
 }

@@ -30,7 +30,7 @@ interface ParseState {
   readonly clusterName: string | null;
 }
 
-const SELECTORS = ["leader", "follower", "random"];
+const NODE_SELECTORS = ["leader", "follower", "random"];
 const FAULTS = ["kill", "pause", "partition", "none"];
 const SIGNALS = ["KILL", "TERM", "INT", "STOP", "CONT"];
 
@@ -38,24 +38,26 @@ const SIGNALS = ["KILL", "TERM", "INT", "STOP", "CONT"];
 export function complete(
   program: Command,
   words: readonly string[],
-  known: KnownNames,
+  knownNames: KnownNames,
 ): Completion {
-  const current = words.at(-1) ?? "";
+  const currentWord = words.at(-1) ?? "";
   const state = parseWords(program, words.slice(0, -1));
   if (state.optionAwaitingValue !== null) {
-    return startingWith(current, optionValues(state.optionAwaitingValue, known, state));
+    return filterByPrefix(currentWord, optionValues(state.optionAwaitingValue, knownNames, state));
   }
-  if (state.isAfterDoubleDash || !current.startsWith("-")) {
-    return startingWith(current, argumentCandidates(program, state, known));
+  if (state.isAfterDoubleDash || !currentWord.startsWith("-")) {
+    return filterByPrefix(currentWord, argumentCandidates(program, state, knownNames));
   }
-  const equalsIndex = current.indexOf("=");
-  if (equalsIndex === -1) return startingWith(current, flagCandidates(program, state.command));
-  const flag = current.slice(0, equalsIndex);
+  const equalsIndex = currentWord.indexOf("=");
+  if (equalsIndex === -1) {
+    return filterByPrefix(currentWord, flagCandidates(program, state.command));
+  }
+  const flag = currentWord.slice(0, equalsIndex);
   const option = findOption(program, state.command, flag);
-  const values = option === null ? [] : optionValues(option, known, state);
+  const values = option === null ? [] : optionValues(option, knownNames, state);
   if (values === "files") return values;
   const valuesWithFlag = values.map((value) => ({ ...value, word: `${flag}=${value.word}` }));
-  return startingWith(current, valuesWithFlag);
+  return filterByPrefix(currentWord, valuesWithFlag);
 }
 
 function parseWords(program: Command, words: readonly string[]): ParseState {
@@ -66,11 +68,11 @@ function parseWords(program: Command, words: readonly string[]): ParseState {
     isAfterDoubleDash: false,
     clusterName: null,
   };
-  for (const word of words) state = advance(program, state, word);
+  for (const word of words) state = parseWord(program, state, word);
   return state;
 }
 
-function advance(program: Command, state: ParseState, word: string): ParseState {
+function parseWord(program: Command, state: ParseState, word: string): ParseState {
   const { command, optionAwaitingValue, isAfterDoubleDash } = state;
   if (optionAwaitingValue !== null) {
     const clusterName = optionAwaitingValue.long === "--name" ? word : state.clusterName;
@@ -105,14 +107,18 @@ function flagCandidates(program: Command, command: Command): Candidate[] {
   return [...flags, { word: "--help", description: "show help for a command" }];
 }
 
-function argumentCandidates(program: Command, state: ParseState, known: KnownNames): Completion {
+function argumentCandidates(
+  program: Command,
+  state: ParseState,
+  knownNames: KnownNames,
+): Completion {
   const { command, argumentCount, clusterName } = state;
   if (argumentCount === 0 && command.commands.length > 0) return subcommandCandidates(command);
-  const declared = command.registeredArguments;
-  const last = declared.at(-1);
-  const argument = declared[argumentCount] ?? (last?.variadic === true ? last : undefined);
+  const declaredArguments = command.registeredArguments;
+  const last = declaredArguments.at(-1);
+  const argument = declaredArguments[argumentCount] ?? (last?.variadic === true ? last : undefined);
   if (argument === undefined) return [];
-  return argumentValues(program, argument, () => known.nodeIds(clusterName));
+  return argumentValues(program, argument, () => knownNames.nodeIds(clusterName));
 }
 
 function subcommandCandidates(command: Command): Candidate[] {
@@ -129,11 +135,11 @@ function argumentValues(
 ): Completion {
   switch (argument.name()) {
     case "nodes":
-      return nodeCandidates(nodeIds(), [...SELECTORS, "all"]);
+      return nodeCandidates(nodeIds(), [...NODE_SELECTORS, "all"]);
     case "node":
     case "peer":
     case "groups":
-      return nodeCandidates(nodeIds(), SELECTORS);
+      return nodeCandidates(nodeIds(), NODE_SELECTORS);
     case "topic":
       return [
         ...subcommandCandidates(program),
@@ -153,12 +159,16 @@ function nodeCandidates(ids: readonly string[], selectors: readonly string[]): C
   ];
 }
 
-function optionValues(option: Option, known: KnownNames, { clusterName }: ParseState): Completion {
+function optionValues(
+  option: Option,
+  knownNames: KnownNames,
+  { clusterName }: ParseState,
+): Completion {
   switch (option.long) {
     case "--peer":
-      return nodeCandidates(known.nodeIds(clusterName), SELECTORS);
+      return nodeCandidates(knownNames.nodeIds(clusterName), NODE_SELECTORS);
     case "--name":
-      return toCandidates(known.clusterNames());
+      return toCandidates(knownNames.clusterNames());
     case "--write-out":
     case "--output":
       return toCandidates(OUTPUT_FORMATS);
@@ -179,7 +189,7 @@ function toCandidates(words: readonly string[]): Candidate[] {
   return words.map((word) => ({ word, description: "" }));
 }
 
-function startingWith(prefix: string, completion: Completion): Completion {
+function filterByPrefix(prefix: string, completion: Completion): Completion {
   if (completion === "files") return completion;
   return completion.filter(({ word }) => word.startsWith(prefix));
 }

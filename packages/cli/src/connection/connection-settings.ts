@@ -21,7 +21,7 @@ interface CommandState {
 const PLAINTEXT: ConnectionSettings = { credentials: false };
 
 /** The state is kept per command, because tests run several commands concurrently in one process. */
-const commandStorage = new AsyncLocalStorage<CommandState>();
+const commandStateStorage = new AsyncLocalStorage<CommandState>();
 
 /**
  * The most recent command's state: the fallback for callbacks that run outside a command's async
@@ -37,7 +37,7 @@ export async function withConnectionScope<T>(
   const state = { settings: PLAINTEXT, warn };
   latestState = state;
   try {
-    return await commandStorage.run(state, command);
+    return await commandStateStorage.run(state, command);
   } finally {
     if (latestState === state) latestState = { settings: PLAINTEXT };
   }
@@ -48,11 +48,11 @@ export async function withConnectionScope<T>(
  * its target cluster.
  */
 export function setConnectionSettings(settings: ConnectionSettings): void {
-  (commandStorage.getStore() ?? latestState).settings = settings;
+  (commandStateStorage.getStore() ?? latestState).settings = settings;
 }
 
 export function connectionSettings(): ConnectionSettings {
-  return (commandStorage.getStore() ?? latestState).settings;
+  return (commandStateStorage.getStore() ?? latestState).settings;
 }
 
 /**
@@ -61,24 +61,24 @@ export function connectionSettings(): ConnectionSettings {
  * a node's handshake.
  */
 export function markClusterSlow(): void {
-  (commandStorage.getStore() ?? latestState).isSlow = true;
+  (commandStateStorage.getStore() ?? latestState).isSlow = true;
 }
 
 /**
- * Scales a default timeout: returns `usualMs`, or a longer time once the cluster is known to run in
+ * Scales a default timeout: returns `defaultMs`, or a longer time once the cluster is known to run in
  * slow mode.
  */
-export function scaleIfSlow(usualMs: number): number {
-  return pacedMs(usualMs, (commandStorage.getStore() ?? latestState).isSlow);
+export function scaleIfSlow(defaultMs: number): number {
+  return pacedMs(defaultMs, (commandStateStorage.getStore() ?? latestState).isSlow);
 }
 
 /**
  * The timeout that the user gave, or else a default that is extended if the cluster turns out to
  * run in slow mode.
  */
-export function resolveTimeout(givenMs: number | null, usualMs: number): Timeout {
+export function resolveTimeout(givenMs: number | null, defaultMs: number): Timeout {
   if (givenMs !== null) return { timeoutMs: givenMs };
-  return { timeoutMs: usualMs, extraMs: () => scaleIfSlow(usualMs) - usualMs };
+  return { timeoutMs: defaultMs, extraMs: () => scaleIfSlow(defaultMs) - defaultMs };
 }
 
 /**
@@ -86,7 +86,7 @@ export function resolveTimeout(givenMs: number | null, usualMs: number): Timeout
  * clients and status queries it uses.
  */
 export function warnOfMixedClusters(message: string): void {
-  const state = commandStorage.getStore() ?? latestState;
+  const state = commandStateStorage.getStore() ?? latestState;
   state.warn?.(message);
   state.warn = undefined;
 }

@@ -10,8 +10,8 @@ import { CommandError } from "../shell/errors.ts";
  * command, it normally adds the current user's credentials. It adds none if a flag directly follows
  * `quorate`, which is why this prefix puts the flag there.
  */
-const AS_ADMIN = "quorate --credentials CLUSTER-KEY-FILE";
-export const NEW_CREDENTIALS_COMMAND: string = `${AS_ADMIN} user credentials USER --out FILE`;
+const ADMIN_COMMAND_PREFIX = "quorate --credentials CLUSTER-KEY-FILE";
+export const NEW_CREDENTIALS_COMMAND: string = `${ADMIN_COMMAND_PREFIX} user credentials USER --out FILE`;
 
 interface Explanation {
   readonly what: string;
@@ -72,7 +72,7 @@ function explain(error: RequestError): Explanation {
       why: [],
       try: [
         `quorate user get ${user}   (shows its permissions)`,
-        `${AS_ADMIN} user grant-role ${user} ROLE`,
+        `${ADMIN_COMMAND_PREFIX} user grant-role ${user} ROLE`,
       ],
     };
   }
@@ -81,7 +81,7 @@ function explain(error: RequestError): Explanation {
     what: error.message,
     why: [],
     try: isLoginFailure
-      ? ["check the user name and the password", `${AS_ADMIN} user passwd USER`]
+      ? ["check the user name and the password", `${ADMIN_COMMAND_PREFIX} user passwd USER`]
       : ["add --user NAME, or use credentials with a certificate", NEW_CREDENTIALS_COMMAND],
   };
 }
@@ -110,6 +110,6 @@ export function explainDenial(
 /** The error of a command that cannot work without a built-in role. */
 export function missingRoleError(command: string, role: string): CommandError {
   return new CommandError("denied", `${command} needs the role ${role}, which this user lacks`, {
-    try: [`${AS_ADMIN} user grant-role USER ${role}`],
+    try: [`${ADMIN_COMMAND_PREFIX} user grant-role USER ${role}`],
   });
 }

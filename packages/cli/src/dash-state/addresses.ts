@@ -28,7 +28,7 @@ export function abandonedAddresses(
   const { links, local, report } = state;
   if (leaderStatus(report) === null) return [];
   const allLinks = [...links.values()];
-  const live = allLinks.filter(({ verdict: linkState }) => linkState === "live");
+  const live = allLinks.filter(({ linkState }) => linkState === "live");
   const knownNodes = [...live, ...local, ...live.flatMap(({ status }) => status?.members ?? [])];
   const keptAddresses = new Set([
     ...knownNodes.map(({ address }) => address),

@@ -16,11 +16,7 @@ export function balancerLink({ links, local }: ClusterState): NodeLink | null {
       status !== null && address !== status.address && mayBeBalancer(address, status),
   );
   if (local.length > 0 || !isBehindBalancer) return null;
-  return (
-    unrelayedLinks.find(({ verdict: linkState }) => linkState === "live") ??
-    unrelayedLinks[0] ??
-    null
-  );
+  return unrelayedLinks.find(({ linkState }) => linkState === "live") ?? unrelayedLinks[0] ?? null;
 }
 
 /**
@@ -35,7 +31,7 @@ export function adjustProblemForBalancer(
 ): LinkProblem {
   const balancer = balancerLink(state);
   if (balancer === null || link.nodeId === null || problem.verdict === "turnedAway") return problem;
-  const { address, verdict: linkState, status, nodeId } = balancer;
+  const { address, linkState, status, nodeId } = balancer;
   if (link === balancer) {
     return problem.verdict === "connecting"
       ? problem

@@ -36,7 +36,7 @@ export interface ClusterState {
    */
   readonly electingSinceMs: number | null;
   /** The nodes that have been on a minority side at any time during the current partition. */
-  readonly cutOff: readonly NodeId[];
+  readonly cutOffNodeIds: readonly NodeId[];
   /**
    * Increases whenever the dashboard discards what it knew, because the cluster may have been
    * rebuilt (deleted and created again).

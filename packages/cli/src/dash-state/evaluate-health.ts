@@ -4,14 +4,14 @@ import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { cutsIn } from "../cluster/health/link-cuts.ts";
 import { statusOf } from "../cluster/health/node-health.ts";
 import { balancerLink } from "./balancer.ts";
-import { appendNote, type FeedNote, insertNote } from "./event-feed.ts";
+import { appendNote, type FeedNote, insertBackdatedNote } from "./event-feed.ts";
 import type { NodeLink } from "./node-link.ts";
 import { observationsOf } from "./observations.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { extendTimeline } from "./timeline.ts";
 
 /** Time without a leader after which the feed reports it. */
-const NO_LEADER_NOTE_MS = 1_000;
+const REPORT_NO_LEADER_AFTER_MS = 1_000;
 
 /**
  * Re-evaluates the cluster's health, and adds the events that no single node can report:
@@ -19,17 +19,17 @@ const NO_LEADER_NOTE_MS = 1_000;
  */
 export function evaluateHealth(
   before: ClusterState,
-  changed: ClusterState,
+  after: ClusterState,
   atMs: number,
 ): ClusterState {
-  const report = affectsHealth(before, changed)
-    ? reportCluster(observationsOf(changed))
+  const report = affectsHealth(before, after)
+    ? reportCluster(observationsOf(after))
     : before.report;
-  const connectingVoters = countConnectingVoters(changed.links, report);
+  const connectingVoters = countConnectingVoters(after.links, report);
   const timeline =
-    report === before.report ? changed.timeline : extendTimeline(changed.timeline, report, atMs);
+    report === before.report ? after.timeline : extendTimeline(after.timeline, report, atMs);
   const next = trackQuorum(
-    trackPartition({ ...changed, report, connectingVoters, timeline }, before, atMs),
+    trackPartition({ ...after, report, connectingVoters, timeline }, before, atMs),
     before,
     atMs,
   );
@@ -42,11 +42,11 @@ export function evaluateHealth(
   }
   const electingSinceMs = next.electingSinceMs ?? atMs;
   const leaderlessMs = atMs - electingSinceMs;
-  if (leaderlessMs < NO_LEADER_NOTE_MS || next.isNoLeaderReported) {
+  if (leaderlessMs < REPORT_NO_LEADER_AFTER_MS || next.isNoLeaderReported) {
     return { ...next, electingSinceMs };
   }
   const text = `has had no leader for ${(leaderlessMs / 1000).toFixed(1)} s; writes are waiting`;
-  const stateWithNote = withNote(next, atMs, { subject: null, severity: "warning", text });
+  const stateWithNote = withFeedNote(next, atMs, { subject: null, severity: "warning", text });
   return { ...stateWithNote, isNoLeaderReported: true };
 }
 
@@ -63,7 +63,7 @@ function affectsHealth(before: ClusterState, { links, local }: ClusterState): bo
     const previous = before.links.get(link.address);
     return (
       previous?.status === link.status &&
-      previous.verdict === link.verdict &&
+      previous.linkState === link.linkState &&
       previous.problem === link.problem &&
       previous.nodeId === link.nodeId
     );
@@ -83,7 +83,7 @@ function countConnectingVoters(
 ): number {
   const nonVoters = new Set(members.filter(({ voter }) => !voter).map(({ id }) => id));
   const connecting = nodes.filter(({ id, address, answer }) => {
-    const linkState = links.get(address)?.verdict ?? "connecting";
+    const linkState = links.get(address)?.linkState ?? "connecting";
     return !nonVoters.has(id) && answer.kind !== "answered" && linkState === "connecting";
   });
   return connecting.length;
@@ -95,20 +95,24 @@ function countConnectingVoters(
  */
 function trackPartition(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   if (state.report === before.report) return state;
-  const isCut = isPartitioned(state);
+  const isPartitionedNow = isPartitioned(state);
   const minority = state.report.nodes
     .filter(({ health }) => health === "minority")
     .map(({ id }) => id);
-  const cutOff = isCut ? [...new Set([...before.cutOff, ...minority])] : [];
-  if (isCut === isPartitioned(before)) return { ...state, cutOff };
-  const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
-  const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
+  const cutOffNodeIds = isPartitionedNow
+    ? [...new Set([...before.cutOffNodeIds, ...minority])]
+    : [];
+  if (isPartitionedNow === isPartitioned(before)) return { ...state, cutOffNodeIds };
+  const text = isPartitionedNow
+    ? "was partitioned by an injected fault"
+    : "is no longer partitioned";
+  const note: FeedNote = { subject: null, severity: isPartitionedNow ? "warning" : "good", text };
   // When a partition heals, the events of the rejoining nodes arrive before the status that shows
   // the healing. The feed should still show the healing first. So this note lists the rejoins in
   // `establishes`, and the feed then sorts it before the events that depend on them.
-  const establishes = before.cutOff.map(OBSERVED_FACTS.rejoined);
+  const establishes = before.cutOffNodeIds.map(OBSERVED_FACTS.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
-  return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
+  return { ...state, cutOffNodeIds, feed: appendNote(state.feed, note, atMs, origin) };
 }
 
 /**
@@ -123,7 +127,7 @@ function isPartitioned(state: ClusterState): boolean {
 
 function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   const { report, connectingVoters, hadQuorum } = state;
-  const { together: connectedVoters, quorum, clusterId } = report;
+  const { votersOnLargestSide: connectedVoters, quorum, clusterId } = report;
   const hasQuorum = connectedVoters >= quorum;
   // While a node is still connecting, the count of reachable voters is not final.
   if (!hasAnyStatus(state) || connectingVoters > 0 || hasQuorum === hadQuorum) return state;
@@ -132,17 +136,17 @@ function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): C
   if (hadQuorum === null && !hasQuorum && knowsAnyLeader(report)) return state;
   const next = { ...state, hadQuorum: hasQuorum };
   if (hadQuorum === null && hasQuorum) return next;
-  const line = quorumNote(state, hasQuorum);
-  const agoMs = hasQuorum ? restartedAgoMs(state, before) : null;
-  if (agoMs === null) return withNote(next, atMs, line);
+  const note = quorumNote(state, hasQuorum);
+  const sinceRestartMs = hasQuorum ? msSinceRestartRestoredQuorum(state, before) : null;
+  if (sinceRestartMs === null) return withFeedNote(next, atMs, note);
   // Backdate the line, because restarted nodes elect a leader and commit before the dashboard has
   // reconnected to them.
-  const times = { sinceMs: atMs - agoMs, atMs };
-  return { ...next, feed: insertNote(next.feed, line, { node: null, clusterId }, times) };
+  const times = { sinceMs: atMs - sinceRestartMs, atMs };
+  return { ...next, feed: insertBackdatedNote(next.feed, note, { node: null, clusterId }, times) };
 }
 
 function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
-  const { size, together: connectedVoters, quorum, up } = state.report;
+  const { size, votersOnLargestSide: connectedVoters, quorum, up } = state.report;
   if (balancerLink(state) !== null) {
     const voterCounts = `${connectedVoters} of ${size} voters, ${quorum} needed`;
     return hasQuorum
@@ -155,11 +159,11 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
   }
   const countLabel = connectedVoters < up ? "voters on one side" : "voters up";
   const counts = `${connectedVoters} of ${size} ${countLabel}, ${quorum} needed`;
-  const loss = state.hadQuorum === null ? "has no quorum" : "lost its quorum";
+  const noQuorumText = state.hadQuorum === null ? "has no quorum" : "lost its quorum";
   return {
     subject: null,
     severity: hasQuorum ? "good" : "bad",
-    text: hasQuorum ? `regained its quorum: ${counts}` : `${loss}: ${counts}`,
+    text: hasQuorum ? `regained its quorum: ${counts}` : `${noQuorumText}: ${counts}`,
   };
 }
 
@@ -168,7 +172,7 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
  * no restart explains the quorum's return. A restart explains it if a node that was not replying
  * now replies, and its process started after the leader was last seen.
  */
-function restartedAgoMs(
+function msSinceRestartRestoredQuorum(
   { report, clockMs, leaderSeenMs }: ClusterState,
   before: ClusterState,
 ): number | null {
@@ -188,6 +192,6 @@ function knowsAnyLeader({ nodes }: ClusterReport): boolean {
   );
 }
 
-export function withNote(state: ClusterState, atMs: number, line: FeedNote): ClusterState {
-  return { ...state, feed: appendNote(state.feed, line, atMs) };
+export function withFeedNote(state: ClusterState, atMs: number, note: FeedNote): ClusterState {
+  return { ...state, feed: appendNote(state.feed, note, atMs) };
 }

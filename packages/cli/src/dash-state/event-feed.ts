@@ -7,7 +7,7 @@ import { causalLinks } from "../cluster/events/event-causes.ts";
  * Maximum number of lines. Old commit lines are evicted first, so that hours of writes do not push
  * out a rare event such as an election.
  */
-const FEED_MAX = 500;
+const FEED_MAX_LINES = 500;
 
 /** Commits and repeated events within this time are merged into one line. */
 const MERGE_WINDOW_MS = 1_000;
@@ -42,7 +42,7 @@ export interface FeedLine extends FeedNote {
   /** When the dashboard received the event. */
   readonly receivedMs: number;
   /** How often it happened within {@link MERGE_WINDOW_MS}. */
-  readonly times: number;
+  readonly occurrenceCount: number;
   /** The index range of a commit line; null for other lines. */
   readonly committed: { readonly from: number; readonly to: number } | null;
   /** Null for the dashboard's own notes. */
@@ -54,7 +54,7 @@ export interface FeedLine extends FeedNote {
   readonly origin: EventOrigin | null;
 }
 
-type NewLine = Omit<FeedLine, "number">;
+type UnnumberedLine = Omit<FeedLine, "number">;
 
 /** The node that reports an event. */
 export interface Reporter {
@@ -76,7 +76,7 @@ export function appendNodeEvents(
 ): readonly FeedLine[] {
   const extended = events.reduce((lines, event) => {
     const line = createLine(reporter, event, atMs);
-    if (event.kind !== "committed") return appendLine(lines, line);
+    if (event.kind !== "committed") return appendOrMergeLine(lines, line);
     const range = committedRange(event);
     return range === null ? lines : appendCommitted(lines, range, line);
   }, feed);
@@ -101,14 +101,14 @@ export function insertPastEvents(
   let atMs = feed.findLast(({ origin }) => origin?.node === reporter.node)?.atMs ?? -Infinity;
   const past = events.filter(isShown).reduce((lines: readonly FeedLine[], event) => {
     atMs = Math.max(atMs, Math.min(event.wallMs, nowMs));
-    return appendLine(lines, { ...createLine(reporter, event, nowMs), atMs });
+    return appendOrMergeLine(lines, { ...createLine(reporter, event, nowMs), atMs });
   }, []);
   const firstNumber = newestLineNumber(feed) + 1;
   const allLines = [
     ...feed,
     ...past.map((line, index) => ({ ...line, number: firstNumber + index })),
   ];
-  return inCausalOrder(allLines.toSorted((a, b) => a.atMs - b.atMs)).slice(-FEED_MAX);
+  return inCausalOrder(allLines.toSorted((a, b) => a.atMs - b.atMs)).slice(-FEED_MAX_LINES);
 }
 
 /**
@@ -121,8 +121,8 @@ export function appendNote(
   atMs: number,
   origin: EventOrigin | null = null,
 ): readonly FeedLine[] {
-  const defaults = { atMs, receivedMs: atMs, times: 1, committed: null, kind: null };
-  const extended = appendLine(feed, { ...defaults, subject, severity, text, origin });
+  const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committed: null, kind: null };
+  const extended = appendOrMergeLine(feed, { ...defaults, subject, severity, text, origin });
   return origin === null ? extended : inCausalOrder(extended);
 }
 
@@ -130,25 +130,29 @@ export function appendNote(
  * Inserts a note that is backdated to `sinceMs`. It is never placed before an existing line about
  * the same subject, except for commit lines.
  */
-export function insertNote(
+export function insertBackdatedNote(
   feed: readonly FeedLine[],
   note: FeedNote,
   origin: EventOrigin,
   { sinceMs, atMs }: { readonly sinceMs: number; readonly atMs: number },
 ): readonly FeedLine[] {
-  const lastMs =
+  const subjectLastLineMs =
     feed.findLast(({ subject, committed }) => subject === note.subject && committed === null)
       ?.atMs ?? -Infinity;
-  const defaults = { receivedMs: atMs, times: 1, committed: null, kind: null, origin };
-  const allLines = push(feed, { ...note, ...defaults, atMs: Math.max(lastMs, sinceMs) });
+  const defaults = { receivedMs: atMs, occurrenceCount: 1, committed: null, kind: null, origin };
+  const allLines = appendAndEvict(feed, {
+    ...note,
+    ...defaults,
+    atMs: Math.max(subjectLastLineMs, sinceMs),
+  });
   return inCausalOrder(allLines.toSorted((a, b) => a.atMs - b.atMs));
 }
 
-function createLine(reporter: Reporter, event: NodeEvent, atMs: number): NewLine {
+function createLine(reporter: Reporter, event: NodeEvent, atMs: number): UnnumberedLine {
   const { severity, text } = event;
   const kind = decodeEventName(event);
   const origin = { ...reporter, ...causalLinks(reporter.node, event) };
-  const defaults = { atMs, receivedMs: atMs, times: 1, committed: null };
+  const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committed: null };
   return { ...defaults, subject: reporter.node, severity, text, kind, origin };
 }
 
@@ -156,7 +160,7 @@ function createLine(reporter: Reporter, event: NodeEvent, atMs: number): NewLine
  * Appends a line, or merges it into a recent identical one. It is not merged if its subject had a
  * different event in between, so "lost, regained, lost" stays three lines.
  */
-function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
+function appendOrMergeLine(feed: readonly FeedLine[], line: UnnumberedLine): readonly FeedLine[] {
   const index = findRecent(
     feed,
     line.atMs,
@@ -167,8 +171,8 @@ function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine
   );
   const recentLine = feed[index];
   return recentLine?.text === line.text
-    ? feed.with(index, { ...recentLine, times: recentLine.times + 1 })
-    : push(feed, line);
+    ? feed.with(index, { ...recentLine, occurrenceCount: recentLine.occurrenceCount + 1 })
+    : appendAndEvict(feed, line);
 }
 
 /**
@@ -178,7 +182,7 @@ function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine
 function appendCommitted(
   feed: readonly FeedLine[],
   range: { readonly from: number; readonly to: number },
-  line: NewLine,
+  line: UnnumberedLine,
 ): readonly FeedLine[] {
   const lastRange = feed.findLast(({ committed }) => committed !== null)?.committed ?? null;
   if (lastRange !== null && range.to <= lastRange.to) return feed;
@@ -196,7 +200,12 @@ function appendCommitted(
   }
   const from = lastRange === null ? range.from : Math.max(range.from, lastRange.to + 1);
   const committed = { from, to: range.to };
-  return push(feed, { ...line, subject: null, text: committedText(committed), committed });
+  return appendAndEvict(feed, {
+    ...line,
+    subject: null,
+    text: committedText(committed),
+    committed,
+  });
 }
 
 function committedText({ from, to }: { readonly from: number; readonly to: number }): string {
@@ -235,22 +244,23 @@ export function newestLineNumber(feed: readonly FeedLine[]): number {
 }
 
 /**
- * The index of the line whose `number` is `wanted`. If that line is gone, the index of the last
- * line with a lower number. If `wanted` is null, the last index.
+ * The index of the line whose `number` is `lineNumber`. If that line is gone, the index of the last
+ * line with a lower number. If `lineNumber` is null, the last index.
  */
-export function indexInFeed(feed: readonly FeedLine[], wanted: number | null): number {
-  const position = feed.findIndex(({ number }) => number === wanted);
+export function indexInFeed(feed: readonly FeedLine[], lineNumber: number | null): number {
+  const position = feed.findIndex(({ number }) => number === lineNumber);
   return position >= 0
     ? position
-    : feed.findLastIndex(({ number }) => number <= (wanted ?? Infinity));
+    : feed.findLastIndex(({ number }) => number <= (lineNumber ?? Infinity));
 }
 
-function push(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
+function appendAndEvict(feed: readonly FeedLine[], line: UnnumberedLine): readonly FeedLine[] {
   const number = newestLineNumber(feed) + 1;
   const oldCommitPosition = feed.findIndex(
-    ({ committed }, index) => committed !== null && index < FEED_MAX - 10,
+    ({ committed }, index) => committed !== null && index < FEED_MAX_LINES - 10,
   );
-  const kept = feed.length < FEED_MAX ? feed : feed.toSpliced(Math.max(0, oldCommitPosition), 1);
+  const kept =
+    feed.length < FEED_MAX_LINES ? feed : feed.toSpliced(Math.max(0, oldCommitPosition), 1);
   return [...kept, { ...line, number }];
 }
 

@@ -8,7 +8,7 @@ type Links = ReadonlyMap<string, NodeLink>;
 
 /** Describes how contact with a node was lost, and which peer last heard from it. */
 export function describeLostContact(links: Links, link: NodeLink, atMs: number): string {
-  switch (link.verdict) {
+  switch (link.linkState) {
     case "refused":
       return "is down (connection refused)";
     case "silent": {
@@ -33,9 +33,9 @@ export function describeLastContact(links: Links, link: NodeLink, atMs: number):
   let mostRecent: { readonly id: NodeId; readonly agoMs: number } | null = null;
   for (const other of links.values()) {
     const peer = other.status?.peers.find((candidate) => candidate.id === link.nodeId);
-    const contactMs = peer?.lastContactMs ?? null;
-    if (other.verdict !== "live" || other.nodeId === null || contactMs === null) continue;
-    const agoMs = contactMs + (atMs - (other.lastMessageMs ?? atMs));
+    const reportedAgoMs = peer?.lastContactMs ?? null;
+    if (other.linkState !== "live" || other.nodeId === null || reportedAgoMs === null) continue;
+    const agoMs = reportedAgoMs + (atMs - (other.lastMessageMs ?? atMs));
     mostRecent =
       mostRecent === null || agoMs < mostRecent.agoMs ? { id: other.nodeId, agoMs } : mostRecent;
   }
@@ -48,13 +48,13 @@ export function describeLastContact(links: Links, link: NodeLink, atMs: number):
 export function describeReconnect(
   state: ClusterState,
   link: NodeLink,
-  gap: { readonly lostAtMs: number; readonly restarted: boolean; readonly atMs: number },
+  outage: { readonly lostAtMs: number; readonly restarted: boolean; readonly atMs: number },
 ): string {
-  if (!gap.restarted && balancerLink(state) !== null) return "is reachable again";
-  const seconds = Math.max(1, Math.round((gap.atMs - gap.lostAtMs) / 1000));
+  if (!outage.restarted && balancerLink(state) !== null) return "is reachable again";
+  const seconds = Math.max(1, Math.round((outage.atMs - outage.lostAtMs) / 1000));
   const behind = Math.max(0, highestCommitIndex(state.links) - (link.status?.lastLogIndex ?? 0));
   const lag = behind === 0 ? "" : `; ${behind} ${behind === 1 ? "entry" : "entries"} behind`;
-  return `is back after ${seconds} s${gap.restarted ? " (restarted)" : ""}${lag}`;
+  return `is back after ${seconds} s${outage.restarted ? " (restarted)" : ""}${lag}`;
 }
 
 function highestCommitIndex(links: Links): number {
@@ -66,6 +66,6 @@ function highestCommitIndex(links: Links): number {
 }
 
 /** Describes a gap in a node's event stream. */
-export function describeLostEvents(lost: number): string {
-  return `dropped ${lost} ${lost === 1 ? "event" : "events"} before the dashboard could read ${lost === 1 ? "it" : "them"}`;
+export function describeLostEvents(lostCount: number): string {
+  return `dropped ${lostCount} ${lostCount === 1 ? "event" : "events"} before the dashboard could read ${lostCount === 1 ? "it" : "them"}`;
 }

@@ -14,7 +14,7 @@ export interface ClusterMoment {
  * The minimum time between two stored moments when the only change is that the nodes' logs have
  * grown.
  */
-const GROWTH_INTERVAL_MS = 1000;
+const LOG_GROWTH_INTERVAL_MS = 1000;
 
 /**
  * The moments available for rewinding: one per event or role change, and periodic ones as logs
@@ -38,23 +38,23 @@ export class RewindBuffer {
     return this.#moments.length >= this.#capacity;
   }
 
-  /** Keeps `now` if something has happened since the last moment. */
-  addIfChanged(now: ClusterMoment): void {
+  /** Keeps `currentMoment` if something has happened since the last moment. */
+  addIfChanged(currentMoment: ClusterMoment): void {
     const last = this.#moments.at(-1);
-    const { report, connectingVoters } = now.cluster;
+    const { report, connectingVoters } = currentMoment.cluster;
     if (
       last === undefined
         ? report.members.length > 0 && connectingVoters === 0
-        : hasChanged(last, now)
+        : hasChanged(last, currentMoment)
     ) {
-      this.add(now);
+      this.add(currentMoment);
     }
   }
 
-  add(now: ClusterMoment): void {
-    if (now.atMs === this.#moments.at(-1)?.atMs) this.#moments.pop();
+  add(currentMoment: ClusterMoment): void {
+    if (currentMoment.atMs === this.#moments.at(-1)?.atMs) this.#moments.pop();
     else if (this.isFull) this.#moments.shift();
-    this.#moments.push(now);
+    this.#moments.push(currentMoment);
   }
 
   /** Index of the last moment at or before `atMs`; -1 if none. */
@@ -63,7 +63,7 @@ export class RewindBuffer {
   }
 
   /** The moment `steps` after `from` (before it, if negative), clamped to those that are kept. */
-  step(from: ClusterMoment, steps: number): ClusterMoment {
+  stepFrom(from: ClusterMoment, steps: number): ClusterMoment {
     const position = this.indexAt(from.atMs);
     const isSteppingBackFromUnstored = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
     const targetPosition = position + steps + (isSteppingBackFromUnstored ? 1 : 0);
@@ -100,7 +100,7 @@ function hasChanged(
     return true;
   }
   return (
-    atMs - beforeMs >= GROWTH_INTERVAL_MS && logFingerprint(cluster) !== logFingerprint(before)
+    atMs - beforeMs >= LOG_GROWTH_INTERVAL_MS && logFingerprint(cluster) !== logFingerprint(before)
   );
 }
 

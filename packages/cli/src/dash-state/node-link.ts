@@ -32,7 +32,7 @@ export interface NodeLink {
   /** Set if `address` is not directly reachable: the endpoint through which `status` was fetched. */
   readonly via?: string | undefined;
   /** The link's current state. */
-  readonly verdict: LinkState;
+  readonly linkState: LinkState;
   /** When the link entered its current state. */
   readonly sinceMs: number;
   readonly problem: string | null;

@@ -24,8 +24,8 @@ export function observationsOf(state: ObservedState): NodeObservation[] {
     const node = local.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
     // A node that has sent something since the last poll is running, whatever the poll found.
-    const hasNewMessage = link.verdict === "live" && (link.lastMessageMs ?? 0) > localAtMs;
-    const localProcess = node === undefined ? null : toKnownProcess(node, hasNewMessage);
+    const hasMessageSincePoll = link.linkState === "live" && (link.lastMessageMs ?? 0) > localAtMs;
+    const localProcess = node === undefined ? null : toKnownProcess(node, hasMessageSincePoll);
     const queried = { id, address: link.address, local: localProcess };
     return observeNode(queried, answerFromLink(link), node?.starting ?? null);
   });
@@ -50,7 +50,7 @@ export function shownLinks({ links, local }: ObservedState): NodeLink[] {
   const allLinks = [...links.values()];
   return allLinks.filter(
     (link) =>
-      link.verdict === "live" ||
+      link.linkState === "live" ||
       local.some(({ address, state }) => address === link.address && state !== "stopped") ||
       !isFormerMember(link, allLinks),
   );
@@ -61,7 +61,7 @@ export function shownLinks({ links, local }: ObservedState): NodeLink[] {
  * stays hidden while the cluster is down.
  */
 function isFormerMember(link: NodeLink, allLinks: readonly NodeLink[]): boolean {
-  const statuses = allLinks
+  const statusesNewestFirst = allLinks
     .flatMap(({ status }) => (status === null || status.members.length === 0 ? [] : [status]))
     .filter(({ clusterId }) => clusterId === (link.status?.clusterId ?? clusterId))
     .toSorted((a, b) =>
@@ -71,8 +71,9 @@ function isFormerMember(link: NodeLink, allLinks: readonly NodeLink[]): boolean 
     );
   // If the node has never replied, its cluster is unknown, so look for it in every status's member
   // list. Otherwise use only the most up-to-date status.
-  const sources = link.status === null ? statuses : statuses.slice(0, 1);
-  const members = sources.flatMap((status) => status.members);
+  const statusesToSearch =
+    link.status === null ? statusesNewestFirst : statusesNewestFirst.slice(0, 1);
+  const members = statusesToSearch.flatMap((status) => status.members);
   return (
     link.nodeId !== null && members.length > 0 && members.every(({ id }) => id !== link.nodeId)
   );
@@ -82,18 +83,18 @@ const NO_REPLY_YET: NodeAnswer = { kind: "unreachable", detail: "no reply yet" }
 
 function toKnownProcess(
   { state, pid, run, dataLost }: LocalNode,
-  hasNewMessage: boolean,
+  hasMessageSincePoll: boolean,
 ): KnownProcess {
   const polledState = state === "stopped" ? "down" : state;
   return {
-    state: hasNewMessage ? "running" : polledState,
+    state: hasMessageSincePoll ? "running" : polledState,
     pid,
     run: run ?? null,
     dataLost: dataLost ?? false,
   };
 }
 
-function answerFromLink({ verdict: linkState, status, problem, via }: NodeLink): NodeAnswer {
+function answerFromLink({ linkState, status, problem, via }: NodeLink): NodeAnswer {
   switch (linkState) {
     case "live":
       return status === null

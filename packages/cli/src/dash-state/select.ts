@@ -9,7 +9,7 @@ import type { NodeLink } from "./node-link.ts";
 import { shownLinks } from "./observations.ts";
 import { hasAnyStatus } from "./evaluate-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
-import { type Timeline, withEarlierStarts } from "./timeline.ts";
+import { type Timeline, backdateFirstRolePeriods } from "./timeline.ts";
 import { recentRate, type TrafficSample } from "./traffic.ts";
 
 /** The cluster's health. `connecting`: the nodes have not had time to reply yet. */
@@ -47,7 +47,7 @@ export interface NodeRow {
   readonly address: string;
   readonly condition: NodeCondition;
   /** How long the node has been unavailable; null while it is live. */
-  readonly forMs: number | null;
+  readonly unavailableForMs: number | null;
   /** Votes granted and needed, while a candidate. */
   readonly votes: { readonly granted: number; readonly needed: number } | null;
   /** Whether the figures are from before contact was lost. */
@@ -71,7 +71,7 @@ export interface LogScale {
   /** The other logs are compared with the leader's. */
   readonly leader: NodeStatus | null;
   /** Number of entries appended in the last ten seconds. */
-  readonly recentEntries: number;
+  readonly recentEntryCount: number;
   readonly termStarts: Timeline["termStarts"];
   readonly entries: ClusterState["entries"];
 }
@@ -86,7 +86,7 @@ export interface ClusterView {
   readonly hasFinishedConnecting: boolean;
   readonly noLeaderForMs: number;
   readonly rows: readonly NodeRow[];
-  readonly scale: LogScale;
+  readonly logScale: LogScale;
   readonly traffic: {
     readonly writesPerSecond: number | null;
     readonly readsPerSecond: number | null;
@@ -120,8 +120,8 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
       const row = rowOf(state, node, reportedLeader, nowMs);
       return { ...row, status: withProgress(row.status) };
     }),
-    scale: computeLogScale(state, leader),
-    timeline: withEarlierStarts(state.timeline, state.feed),
+    logScale: computeLogScale(state, leader),
+    timeline: backdateFirstRolePeriods(state.timeline, state.feed),
     traffic: {
       writesPerSecond: recentRate(state.samples, "writesPerSecond"),
       readsPerSecond: recentRate(state.samples, "readsPerSecond"),
@@ -129,12 +129,12 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
       samples: state.samples,
     },
     feed: state.feed,
-    connectionAttempts: links.some((link) => link.verdict === "live") ? [] : links,
+    connectionAttempts: links.some((link) => link.linkState === "live") ? [] : links,
   };
 }
 
 function isConnecting(links: readonly NodeLink[]): boolean {
-  return links.some((link) => link.verdict === "connecting");
+  return links.some((link) => link.linkState === "connecting");
 }
 
 /** The reported health, or `connecting` until the nodes have had time to reply. */
@@ -222,12 +222,12 @@ function describeOutage(
   state: ClusterState,
   lostLink: NodeLink | null,
   nowMs: number,
-): Pick<NodeRow, "forMs" | "note"> {
-  if (lostLink === null) return { forMs: null, note: null };
+): Pick<NodeRow, "unavailableForMs" | "note"> {
+  if (lostLink === null) return { unavailableForMs: null, note: null };
   // The link may still look live, because polling the local process detects a pause or exit sooner.
-  const lostAtMs = lostLink.verdict === "live" ? lostLink.lastMessageMs : lostLink.lostAtMs;
+  const lostAtMs = lostLink.linkState === "live" ? lostLink.lastMessageMs : lostLink.lostAtMs;
   return {
-    forMs: nowMs - (lostAtMs ?? lostLink.sinceMs),
+    unavailableForMs: nowMs - (lostAtMs ?? lostLink.sinceMs),
     note: outageNote(state, lostLink, nowMs),
   };
 }
@@ -269,8 +269,8 @@ function conditionOf(
     case "stale leader":
       return "staleLeader";
     case "unreachable":
-      if (link?.verdict === "turnedAway") return "refused";
-      return (link?.status ?? null) === null && link?.verdict !== "unreachable"
+      if (link?.linkState === "turnedAway") return "refused";
+      return (link?.status ?? null) === null && link?.linkState !== "unreachable"
         ? "connecting"
         : "lost";
     case "minority":
@@ -296,7 +296,7 @@ function roleOf({ id, role }: NodeReport, members: ClusterReport["members"]): No
 
 function outageNote(state: ClusterState, link: NodeLink, nowMs: number): string | null {
   const lastContact =
-    link.verdict === "unreachable" ? describeLastContact(state.links, link, nowMs) : null;
+    link.linkState === "unreachable" ? describeLastContact(state.links, link, nowMs) : null;
   if (lastContact !== null) return lastContact;
   const retryMs = link.retryAtMs === null ? 0 : link.retryAtMs - nowMs;
   const retry = retryMs > 0 ? `; retry in ${(retryMs / 1000).toFixed(1)} s` : "";
@@ -309,11 +309,11 @@ const RECENT_SAMPLES = 20;
 function computeLogScale(state: ClusterState, leader: NodeStatus | null): LogScale {
   const { samples, timeline } = state;
   const lastIndex = Math.max(0, ...shownLinks(state).map((link) => link.status?.lastLogIndex ?? 0));
-  const earlier = samples.slice(-RECENT_SAMPLES).find((sample) => sample.lastIndex > 0);
+  const oldestRecentSample = samples.slice(-RECENT_SAMPLES).find((sample) => sample.lastIndex > 0);
   return {
     lastIndex,
     leader,
-    recentEntries: lastIndex - (earlier?.lastIndex ?? lastIndex),
+    recentEntryCount: lastIndex - (oldestRecentSample?.lastIndex ?? lastIndex),
     termStarts: timeline.termStarts,
     entries: state.entries,
   };
@@ -342,9 +342,9 @@ function withInferredProgress(status: NodeStatus, allStatuses: readonly NodeStat
   };
   // Use only commit indexes from this leader's term: a follower may also know of commits by an
   // earlier or a later leader, which this leader has not heard of.
-  const commits = followers
+  const commitIndexes = followers
     .filter(({ currentTerm }) => currentTerm === term)
     .map(({ commitIndex }) => commitIndex)
     .filter((index) => reportedTermAt(extended, index) === term);
-  return { ...extended, commitIndex: Math.max(status.commitIndex, ...commits) };
+  return { ...extended, commitIndex: Math.max(status.commitIndex, ...commitIndexes) };
 }

@@ -3,7 +3,7 @@ import {
   appendNodeEvents,
   appendNote,
   type FeedNote,
-  insertNote,
+  insertBackdatedNote,
   insertPastEvents,
   type Reporter,
 } from "./event-feed.ts";
@@ -14,7 +14,7 @@ import { describeLostContact, describeLostEvents, describeReconnect } from "./li
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkState, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
-import { evaluateHealth, withNote } from "./evaluate-health.ts";
+import { evaluateHealth, withFeedNote } from "./evaluate-health.ts";
 import { withEntries } from "./recent-entries.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
@@ -66,7 +66,7 @@ export function emptyCluster(atMs: number): ClusterState {
     connectingVoters: 0,
     leaderSeenMs: atMs,
     electingSinceMs: null,
-    cutOff: [],
+    cutOffNodeIds: [],
     generation: 0,
     votersBeforeRebuild: null,
     isNoLeaderReported: false,
@@ -95,7 +95,7 @@ function applyInput(state: ClusterState, input: DashInput, atMs: number): Cluste
     case "local":
       return { ...state, local: input.nodes, localAtMs: atMs };
     case "note":
-      return withNote(state, atMs, input.note);
+      return withFeedNote(state, atMs, input.note);
     case "entries":
       return { ...state, entries: withEntries(state.entries, input.entries) };
     case "clock":
@@ -118,7 +118,7 @@ function addLink(
     address,
     nodeId,
     status: null,
-    verdict: "connecting",
+    linkState: "connecting",
     sinceMs: atMs,
     problem: null,
     lastMessageMs: null,
@@ -144,7 +144,7 @@ function applyReport(
       );
     case "state": {
       const { status, via } = report;
-      const current = reportForwarding(forgetIfRebuilt(state, link, status), link, report, atMs);
+      const current = warnIfNoDirectLink(forgetIfRebuilt(state, link, status), link, report, atMs);
       const currentLink = { ...(current.links.get(link.address) ?? link), via };
       return reportRebuild(applyStatus(current, currentLink, status, atMs), status, atMs);
     }
@@ -157,7 +157,7 @@ function applyReport(
     case "tick":
       return recordContact(state, link, {}, atMs);
     case "gap":
-      return withNote(state, atMs, {
+      return withFeedNote(state, atMs, {
         subject: link.nodeId,
         severity: "warning",
         text: describeLostEvents(report.lost),
@@ -173,18 +173,24 @@ function applyReport(
  */
 function recordContact(
   state: ClusterState,
-  before: NodeLink,
+  previousLink: NodeLink,
   changes: Partial<NodeLink>,
   atMs: number,
 ): ClusterState {
-  const updated: NodeLink = { ...before, ...changes, lastMessageMs: atMs, problem: null };
-  const isStreaming = before.verdict === "live" || before.verdict === "silent";
+  const updated: NodeLink = { ...previousLink, ...changes, lastMessageMs: atMs, problem: null };
+  const isStreaming = previousLink.linkState === "live" || previousLink.linkState === "silent";
   if (updated.status === null || !(isStreaming || changes.status !== undefined)) {
     return withLink(state, updated);
   }
-  const sinceMs = before.verdict === "live" ? before.sinceMs : atMs;
-  const next: NodeLink = { ...updated, verdict: "live", sinceMs, retryAtMs: null, lostAtMs: null };
-  return reportReconnect(withLink(state, next), before, next, atMs);
+  const sinceMs = previousLink.linkState === "live" ? previousLink.sinceMs : atMs;
+  const next: NodeLink = {
+    ...updated,
+    linkState: "live",
+    sinceMs,
+    retryAtMs: null,
+    lostAtMs: null,
+  };
+  return reportReconnect(withLink(state, next), previousLink, next, atMs);
 }
 
 /**
@@ -193,28 +199,33 @@ function recordContact(
  */
 function reportReconnect(
   updated: ClusterState,
-  before: NodeLink,
+  previousLink: NodeLink,
   next: NodeLink,
   atMs: number,
 ): ClusterState {
   // Report nothing if the address now leads to a different node, as can happen behind a load
   // balancer or after a node was removed.
-  if (before.status?.nodeId !== next.status?.nodeId) return updated;
-  const restarted = before.status?.bootId !== next.status?.bootId;
-  if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
+  if (previousLink.status?.nodeId !== next.status?.nodeId) return updated;
+  const restarted = previousLink.status?.bootId !== next.status?.bootId;
+  if (previousLink.lostAtMs === null || !(restarted || isUnavailable(previousLink.linkState))) {
+    return updated;
+  }
   // If the node has restarted, give the feed line the time at which its process started, not the
   // time at which we reconnected. The line then precedes the new process's events.
-  const { lostAtMs } = before;
+  const { lostAtMs } = previousLink;
   const startedMs = atMs - (next.status?.uptimeMs ?? 0);
-  const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
-  const text = describeReconnect(updated, next, { lostAtMs, restarted, atMs: backMs });
+  const backAtMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
+  const text = describeReconnect(updated, next, { lostAtMs, restarted, atMs: backAtMs });
   const line: FeedNote = { subject: next.nodeId, severity: "good", text };
-  if (!restarted) return withNote(updated, atMs, line);
-  const feed = insertNote(updated.feed, line, reporterOf(next), { sinceMs: backMs, atMs });
+  if (!restarted) return withFeedNote(updated, atMs, line);
+  const feed = insertBackdatedNote(updated.feed, line, reporterOf(next), {
+    sinceMs: backAtMs,
+    atMs,
+  });
   return { ...updated, feed };
 }
 
-function reportForwarding(
+function warnIfNoDirectLink(
   state: ClusterState,
   link: NodeLink,
   { status, via }: { readonly status: NodeStatus; readonly via?: string },
@@ -223,11 +234,11 @@ function reportForwarding(
   if (via === undefined || link.via !== undefined) return state;
   const hasDirectLink = [...state.links.values()].some(
     (other) =>
-      other.verdict === "live" && other.via === undefined && other.nodeId === status.nodeId,
+      other.linkState === "live" && other.via === undefined && other.nodeId === status.nodeId,
   );
   if (hasDirectLink) return state;
   const text = `no direct connection: no events or log; state through ${via}`;
-  return withNote(state, atMs, { subject: status.nodeId, severity: "warning", text });
+  return withFeedNote(state, atMs, { subject: status.nodeId, severity: "warning", text });
 }
 
 function applyStatus(
@@ -250,13 +261,13 @@ function endLink(
   // The verdict `connecting` means only that the connection dropped, and not why. So if the link is
   // already known to be unavailable, keep its more specific state. The next attempt will
   // distinguish a dead process from a network failure.
-  const keepsState = problem.verdict === "connecting" && isUnavailable(link.verdict);
-  const linkState = keepsState ? link.verdict : problem.verdict;
-  const changed = linkState !== link.verdict;
+  const keepsVerdict = problem.verdict === "connecting" && isUnavailable(link.linkState);
+  const linkState = keepsVerdict ? link.linkState : problem.verdict;
+  const changed = linkState !== link.linkState;
   const lostAtMs = link.lostAtMs ?? link.lastMessageMs ?? atMs;
   const next: NodeLink = {
     ...link,
-    verdict: linkState,
+    linkState: linkState,
     sinceMs: changed ? atMs : link.sinceMs,
     problem: problem.text,
     retryAtMs,
@@ -273,7 +284,7 @@ function endLink(
       : null;
   return {
     ...updated,
-    feed: appendNote(updated.feed, lossNote(updated, next, atMs), atMs, origin),
+    feed: appendNote(updated.feed, lostContactNote(updated, next, atMs), atMs, origin),
   };
 }
 
@@ -285,8 +296,8 @@ function isUnavailable(linkState: LinkState): boolean {
   return linkState !== "live" && linkState !== "connecting";
 }
 
-function lossNote(state: ClusterState, link: NodeLink, atMs: number): FeedNote {
-  const severity = link.verdict === "silent" ? "warning" : "bad";
+function lostContactNote(state: ClusterState, link: NodeLink, atMs: number): FeedNote {
+  const severity = link.linkState === "silent" ? "warning" : "bad";
   return { subject: link.nodeId, severity, text: describeLostContact(state.links, link, atMs) };
 }
 
@@ -317,18 +328,18 @@ function advanceClock(state: ClusterState, atMs: number): ClusterState {
     const lastMessageMs = link.lastMessageMs ?? link.sinceMs;
     // Skip links whose status is polled through another node (`via`): the poll has its own timeout.
     if (
-      link.verdict === "live" &&
+      link.linkState === "live" &&
       link.via === undefined &&
       atMs - lastMessageMs >= SILENT_AFTER_MS
     ) {
       const silent: NodeLink = {
         ...link,
-        verdict: "silent",
+        linkState: "silent",
         sinceMs: atMs,
         lostAtMs: lastMessageMs,
       };
       next = withLink(next, silent);
-      next = withNote(next, atMs, lossNote(next, silent, atMs));
+      next = withFeedNote(next, atMs, lostContactNote(next, silent, atMs));
     }
   }
   return { ...next, samples: addSample(next.samples, next.links.values(), atMs) };
@@ -351,10 +362,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
   // connections are refused, because the new cluster may use other ports. For a local cluster the
   // node names may differ too, so any status with another cluster id will do.
   const isLocal = state.local.some(({ address }) => address === link.address);
-  const previousStatus = [
-    link,
-    ...links.filter(({ verdict: linkState }) => linkState === "refused"),
-  ]
+  const previousStatus = [link, ...links.filter(({ linkState }) => linkState === "refused")]
     .flatMap((candidate) => candidate.status ?? [])
     .find(
       (candidate) =>
@@ -367,7 +375,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
   const isRunning = (other: NodeLink): boolean =>
     other.status !== null &&
     other.nodeId !== status.nodeId &&
-    (other.verdict === "live" || other.verdict === "silent");
+    (other.linkState === "live" || other.linkState === "silent");
   if (links.some(isRunning)) return state;
   const voters = previousStatus.members.filter(({ voter }) => voter);
   return {

@@ -27,7 +27,7 @@ export function nowMs(): number {
   return performance.timeOrigin + performance.now();
 }
 
-export function streamClient(endpoints: readonly string[]): QuorateClient {
+export function createStreamClient(endpoints: readonly string[]): QuorateClient {
   return connect({
     endpoints: [...endpoints],
     timeoutMs: CONNECT_TIMEOUT_MS,
@@ -57,8 +57,8 @@ export function openStreams(
       dispatch({ kind: "forget", address });
     },
     onDisconnect: (address, error, failures) => {
-      const pauseMs = Math.min(retryMaxMs, RETRY_MIN_MS * 2 ** Math.min(failures, 10));
-      const delayMs = pauseMs * (0.75 + Math.random() / 2);
+      const backoffMs = Math.min(retryMaxMs, RETRY_MIN_MS * 2 ** Math.min(failures, 10));
+      const delayMs = backoffMs * (0.75 + Math.random() / 2);
       const ended = { problem: classifyStreamError(error), retryAtMs: nowMs() + delayMs };
       dispatch({ kind: "link", address, report: { kind: "ended", ...ended } });
       return delayMs;
@@ -86,8 +86,8 @@ const NO_ROUTE_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "u
  */
 function classifyStreamError(error: Error): LinkProblem {
   const kind = error instanceof ConnectionError ? error.kind : null;
-  const answer = classifyFailure(error);
-  switch (answer.kind) {
+  const failure = classifyFailure(error);
+  switch (failure.kind) {
     case "refused":
       return { verdict: "refused", text: "connection refused" };
     case "silent":
@@ -95,7 +95,7 @@ function classifyStreamError(error: Error): LinkProblem {
     case "unreachable": {
       const linkState = kind !== null && NO_ROUTE_ERRORS.has(kind) ? "unreachable" : "turnedAway";
       const isBroken = kind !== null && BROKEN_STREAM_ERRORS.has(kind);
-      return { verdict: isBroken ? "connecting" : linkState, text: answer.detail };
+      return { verdict: isBroken ? "connecting" : linkState, text: failure.detail };
     }
   }
 }

@@ -34,7 +34,7 @@ export interface Timeline {
 
 export const EMPTY_TIMELINE: Timeline = { rolePeriods: [], leaderPeriods: [], termStarts: [] };
 
-const CHANGES_MAX = 300;
+const LIST_LENGTH_MAX = 300;
 
 /**
  * Adds the changes in `report`. Unchanged lists are returned as the same objects, so callers can
@@ -75,16 +75,16 @@ const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
  * recorded, that period starts when the dashboard first saw the node. The true time comes from the
  * node's past events in `feed`, if there are any.
  */
-export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
+export function backdateFirstRolePeriods(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
   const rolePeriods = timeline.rolePeriods.map((period, _, periods) => {
     if (period.term === null || periods.find(({ id }) => id === period.id) !== period) {
       return period;
     }
-    const start = feed.findLast(
+    const roleEvent = feed.findLast(
       ({ subject, kind, atMs }) =>
         subject === period.id && ROLE_EVENTS.has(kind) && atMs <= period.atMs,
     );
-    return { ...period, atMs: start?.atMs ?? period.atMs };
+    return { ...period, atMs: roleEvent?.atMs ?? period.atMs };
   });
   return { ...timeline, rolePeriods };
 }
@@ -97,5 +97,5 @@ function termStartsAfter(knownTerm: Term, report: ClusterReport): Timeline["term
 }
 
 function appendBounded<T>(list: readonly T[], more: readonly T[]): readonly T[] {
-  return more.length === 0 ? list : [...list, ...more].slice(-CHANGES_MAX);
+  return more.length === 0 ? list : [...list, ...more].slice(-LIST_LENGTH_MAX);
 }

@@ -48,26 +48,28 @@ export function addSample(
   links: Iterable<NodeLink>,
   atMs: number,
 ): readonly TrafficSample[] {
-  const last = samples.at(-1);
-  if (last !== undefined && atMs - last.atMs < SAMPLE_INTERVAL_MS) return samples;
-  return [...samples.slice(1 - SAMPLES_MAX), takeSample(last, links, atMs)];
+  const previousSample = samples.at(-1);
+  if (previousSample !== undefined && atMs - previousSample.atMs < SAMPLE_INTERVAL_MS) {
+    return samples;
+  }
+  return [...samples.slice(1 - SAMPLES_MAX), takeSample(previousSample, links, atMs)];
 }
 
 function takeSample(
-  last: TrafficSample | undefined,
+  previousSample: TrafficSample | undefined,
   links: Iterable<NodeLink>,
   atMs: number,
 ): TrafficSample {
   const counters = new Map<string, ProcessCounters>();
-  const seconds = last === undefined ? 0 : (atMs - last.atMs) / 1000;
-  let writes: number | null = null;
-  let reads: number | null = null;
-  const live = [...links].flatMap(({ verdict: linkState, status }) =>
+  const elapsedSeconds = previousSample === undefined ? 0 : (atMs - previousSample.atMs) / 1000;
+  let writesPerSecond: number | null = null;
+  let readsPerSecond: number | null = null;
+  const liveStatuses = [...links].flatMap(({ linkState, status }) =>
     linkState === "live" ? (status ?? []) : [],
   );
   // Remove duplicates: behind a load balancer, the same node reports on two links.
-  const statuses = live.filter(
-    (status) => status === live.find(({ bootId }) => bootId === status.bootId),
+  const statuses = liveStatuses.filter(
+    (status) => status === liveStatuses.find(({ bootId }) => bootId === status.bootId),
   );
   const [leader = null] = statuses
     .filter(({ role }) => role === "leader")
@@ -77,20 +79,24 @@ function takeSample(
       writesApplied: status.writesApplied,
       readsServed: status.readsServed,
     });
-    const before = last?.counters.get(status.bootId);
-    if (before !== undefined && seconds > 0) {
+    const previousCounters = previousSample?.counters.get(status.bootId);
+    if (previousCounters !== undefined && elapsedSeconds > 0) {
       // Prefer the leader's write rate. Every node applies every write, but one that is catching up
       // does so in a burst.
-      const applied = Math.max(0, status.writesApplied - before.writesApplied);
-      if (leader === null || status === leader) writes = Math.max(writes ?? 0, applied / seconds);
-      reads = (reads ?? 0) + Math.max(0, status.readsServed - before.readsServed) / seconds;
+      const applied = Math.max(0, status.writesApplied - previousCounters.writesApplied);
+      if (leader === null || status === leader) {
+        writesPerSecond = Math.max(writesPerSecond ?? 0, applied / elapsedSeconds);
+      }
+      readsPerSecond =
+        (readsPerSecond ?? 0) +
+        Math.max(0, status.readsServed - previousCounters.readsServed) / elapsedSeconds;
     }
   }
   return {
     atMs,
-    writesPerSecond: writes,
-    readsPerSecond: reads,
-    ...latenciesOf((writes ?? 0) > 0 ? leader : null),
+    writesPerSecond: writesPerSecond,
+    readsPerSecond: readsPerSecond,
+    ...latenciesOf((writesPerSecond ?? 0) > 0 ? leader : null),
     uncommitted: leader === null ? null : leader.lastLogIndex - leader.commitIndex,
     roundTripsMs: new Map(
       statuses.map((peer) => [peer.nodeId, roundTripBetween(leader, peer.nodeId, peer)]),

@@ -22,13 +22,13 @@ export type { DashOptions } from "./options.ts";
  *   failed, 4 no node replied (`once`), 129 SIGHUP, 130 SIGINT, 143 SIGTERM.
  */
 export async function runDash(options: DashOptions): Promise<number | "tour"> {
-  const plainReason = options.once ? null : whyPlain(options);
+  const plainReason = options.once ? null : plainOutputReason(options);
   // Load past events only for the full-screen dashboard. Plain output prints events as they arrive,
   // so past events would appear out of order.
   const runtime = new DashRuntime(options, plainReason === null);
   try {
     if (options.once) return await runOnce(runtime, options);
-    if (plainReason === null) return await runInk(runtime, options);
+    if (plainReason === null) return await runFullScreen(runtime, options);
     if (plainReason !== "") {
       options.stderr.write(`note: ${plainReason}: printing events as lines\n`);
     }
@@ -43,21 +43,21 @@ export async function runDash(options: DashOptions): Promise<number | "tour"> {
  * Why the dashboard must print plain lines instead of drawing a full screen. Returns "" if the user
  * asked for plain lines, and null if a screen can be drawn.
  */
-export function whyPlain({ plain, stdout, env }: DashOptions): string | null {
+export function plainOutputReason({ plain, stdout, env }: DashOptions): string | null {
   if (plain || env["INK_SCREEN_READER"] === "true") return "";
   if (stdout.isTTY !== true) return "the output is not a terminal";
   return env["TERM"] === "dumb" ? "the terminal cannot move its cursor (TERM=dumb)" : null;
 }
 
-function plainLog(options: DashOptions): PlainLog {
-  const { stdout, hint } = options;
+function createPlainLog(options: DashOptions): PlainLog {
+  const { stdout, rewriteHint } = options;
   const { ascii } = styleOf(options, false);
-  return new PlainLog({ hint, ascii, write: (line) => stdout.write(`${line}\n`) });
+  return new PlainLog({ rewriteHint, ascii, write: (line) => stdout.write(`${line}\n`) });
 }
 
 /** Prints a recording as lines of text. */
 function printReplay({ rewindBuffer, warning }: Replay, options: DashOptions): number {
-  const log = plainLog(options);
+  const log = createPlainLog(options);
   for (const moment of rewindBuffer.moments) log.update(moment, true);
   if (warning !== null) options.stderr.write(`note: ${warning}\n`);
   return 0;
@@ -69,28 +69,29 @@ async function runPlain(runtime: DashRuntime, options: DashOptions): Promise<num
   const closed = Promise.withResolvers<number>();
   const onError = () => closed.resolve(0);
   stdout.once("error", onError);
-  const log = plainLog(options);
+  const log = createPlainLog(options);
   let hasPrintedExplainHint = false;
-  const stop = runtime.dashboard.onChange(() => {
+  const unsubscribe = runtime.dashboard.onChange(() => {
     const { cluster } = runtime.dashboard;
     log.update({ cluster, atMs: nowMs() });
     if (hasPrintedExplainHint || recentElection(cluster.timeline, nowMs()) === null) return;
     hasPrintedExplainHint = true;
     options.stderr.write(
-      options.hint("note: for each step of an election, run: quorate dash --explain election") +
-        "\n",
+      options.rewriteHint(
+        "note: for each step of an election, run: quorate dash --explain election",
+      ) + "\n",
     );
   });
   using signals = listenToSignals();
   await runtime.open();
-  const code = await Promise.race([signals.code, closed.promise]);
-  stop();
+  const code = await Promise.race([signals.exitCode, closed.promise]);
+  unsubscribe();
   stdout.off("error", onError);
   // Ctrl-C is the normal way to end this output, so it is not a failure.
   return code === 128 + SIGNALS.SIGINT ? 0 : code;
 }
 
-async function runInk(runtime: DashRuntime, options: DashOptions): Promise<number | "tour"> {
+async function runFullScreen(runtime: DashRuntime, options: DashOptions): Promise<number | "tour"> {
   const { dashboard } = runtime;
   const content: Interactive = {
     lines: (size, style) => frameLines(dashboard.model(), size, style),
@@ -99,34 +100,34 @@ async function runInk(runtime: DashRuntime, options: DashOptions): Promise<numbe
     paste: (text) => dashboard.paste(text),
     point: (at) => dashboard.handleMouse(at),
   };
-  const ending = await runScreen(content, runtime.quit, options, () => runtime.open());
+  const outcome = await runScreen(content, runtime.quit, options, () => runtime.open());
   const isStandaloneLiveView = (options.replay ?? options.caption) === undefined;
-  if (isStandaloneLiveView && ending !== "tour" && ending !== 1) {
+  if (isStandaloneLiveView && outcome !== "tour" && outcome !== 1) {
     await write(options.stdout, exitMessage(options));
   }
-  return ending === "quit" ? 0 : ending;
+  return outcome === "quit" ? 0 : outcome;
 }
 
 /**
  * Fills the terminal with `content` until `ended` resolves. Returns an exit code instead if a signal
  * arrives or drawing fails.
  *
- * @param open - runs before the first frame, when signals are already handled
+ * @param beforeFirstFrame - runs before the first frame, when signals are already handled
  */
 export async function runScreen<Ending>(
   content: Interactive,
   ended: Promise<Ending>,
   options: DashOptions,
-  open?: () => Promise<void>,
+  beforeFirstFrame?: () => Promise<void>,
 ): Promise<Ending | number> {
   const { stdin, stdout, stderr, onFrame } = options;
-  const { drawWithInk } = await importInProduction();
+  const { drawWithInk } = await importInkInProductionMode();
   using signals = listenToSignals();
   const terminalGone = Promise.withResolvers<number>();
   const onError = () => terminalGone.resolve(128 + SIGNALS.SIGHUP);
   stdout.once("error", onError);
-  await open?.();
-  const ending = Promise.race([ended, signals.code, terminalGone.promise]);
+  await beforeFirstFrame?.();
+  const outcome = Promise.race([ended, signals.exitCode, terminalGone.promise]);
   try {
     await drawWithInk({
       content,
@@ -137,8 +138,8 @@ export async function runScreen<Ending>(
       stdin,
       stdout,
       stderr,
-      ended: ending.then((code) => {
-        if (code === UNCAUGHT_ERROR_CODE) throw signals.fault;
+      ended: outcome.then((code) => {
+        if (code === UNCAUGHT_ERROR_CODE) throw signals.uncaughtError;
       }),
       onFrame: onFrame ?? (() => undefined),
     });
@@ -149,25 +150,25 @@ export async function runScreen<Ending>(
   } finally {
     stdout.off("error", onError);
   }
-  return await ending;
+  return await outcome;
 }
 
-function exitMessage({ localActions, hint }: DashOptions): string {
-  const stop = localActions === null ? "" : hint(" Stop them with: quorate down");
-  return `The nodes keep running.${stop}\n`;
+function exitMessage({ localActions, rewriteHint }: DashOptions): string {
+  const stopHint = localActions === null ? "" : rewriteHint(" Stop them with: quorate down");
+  return `The nodes keep running.${stopHint}\n`;
 }
 
 /** React and its renderer check NODE_ENV when they load, and are slow in a development build. */
-async function importInProduction(): Promise<typeof import("./terminal/ink-screen.ts")> {
-  const before = process.env["NODE_ENV"];
+async function importInkInProductionMode(): Promise<typeof import("./terminal/ink-screen.ts")> {
+  const previousNodeEnv = process.env["NODE_ENV"];
   process.env["NODE_ENV"] = "production";
   try {
     return await import("./terminal/ink-screen.ts");
   } finally {
-    if (before === undefined) {
+    if (previousNodeEnv === undefined) {
       delete process.env["NODE_ENV"];
     } else {
-      process.env["NODE_ENV"] = before;
+      process.env["NODE_ENV"] = previousNodeEnv;
     }
   }
 }
@@ -176,17 +177,17 @@ const UNCAUGHT_ERROR_CODE = 70;
 
 interface SignalListener extends Disposable {
   /** Resolves with the exit code for the first signal, or with {@link UNCAUGHT_ERROR_CODE}. */
-  readonly code: Promise<number>;
+  readonly exitCode: Promise<number>;
   /** The uncaught error, if one was thrown outside the React components. */
-  readonly fault: unknown;
+  readonly uncaughtError: unknown;
 }
 
 /** Intercepts signals and uncaught errors until disposed, so that the terminal can be restored. */
 function listenToSignals(): SignalListener {
   const { promise, resolve } = Promise.withResolvers<number>();
-  let fault: unknown = null;
-  const onFault = (error: unknown) => {
-    fault = error;
+  let uncaughtError: unknown = null;
+  const onUncaughtError = (error: unknown) => {
+    uncaughtError = error;
     resolve(UNCAUGHT_ERROR_CODE);
   };
   const handlers = Object.entries(SIGNALS).map(
@@ -195,19 +196,19 @@ function listenToSignals(): SignalListener {
   for (const [signal, handler] of handlers) {
     process.on(signal, handler);
   }
-  process.on("uncaughtException", onFault);
-  process.on("unhandledRejection", onFault);
+  process.on("uncaughtException", onUncaughtError);
+  process.on("unhandledRejection", onUncaughtError);
   return {
-    code: promise,
-    get fault() {
-      return fault;
+    exitCode: promise,
+    get uncaughtError() {
+      return uncaughtError;
     },
     [Symbol.dispose]: () => {
       for (const [signal, handler] of handlers) {
         process.off(signal, handler);
       }
-      process.off("uncaughtException", onFault);
-      process.off("unhandledRejection", onFault);
+      process.off("uncaughtException", onUncaughtError);
+      process.off("unhandledRejection", onUncaughtError);
     },
   };
 }

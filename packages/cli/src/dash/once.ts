@@ -16,7 +16,7 @@ import { toAscii } from "./text/ascii.ts";
 /** How long `--once` waits for nodes that do not respond. */
 const ONCE_WAIT_MS = 1_500;
 
-const ONCE_ROWS = 24;
+const TEXT_MIN_ROWS = 24;
 const SVG_SIZE = { columns: 120, rows: 36 } as const;
 
 /**
@@ -34,29 +34,30 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
   const isLive = options.replay === undefined;
   await runtime.open();
   if (isLive) {
-    await until(
+    await waitUntil(
       dashboard,
       ONCE_WAIT_MS,
       () => dashboard.model().view.hasFinishedConnecting && hasPastEvents(dashboard),
     );
   }
   const isReachable =
-    !isLive ||
-    [...dashboard.cluster.links.values()].some(({ verdict: linkState }) => linkState === "live");
-  if (explain !== undefined && isReachable) return await printSteps(dashboard, explain, options);
+    !isLive || [...dashboard.cluster.links.values()].some(({ linkState }) => linkState === "live");
+  if (explain !== undefined && isReachable) {
+    return await printExplanation(dashboard, explain, options);
+  }
   if (savePicture !== undefined && isLive && isReachable) await sampleTraffic(dashboard, options);
   if (options.animate === true) return await saveAnimation(dashboard, options);
   const model = dashboard.model();
   if (savePicture === undefined) {
     const columns = stdout.columns ?? positiveInteger(options.env["COLUMNS"]) ?? 80;
-    const rows = Math.max(ONCE_ROWS, model.view.rows.length + 12);
+    const rows = Math.max(TEXT_MIN_ROWS, model.view.rows.length + 12);
     await write(
       stdout,
-      `${trimmed(frameLines(model, { columns, rows }, styleOf(options, stdout.isTTY))).join("\n")}\n`,
+      `${trimTrailingBlanks(frameLines(model, { columns, rows }, styleOf(options, stdout.isTTY))).join("\n")}\n`,
     );
   } else {
     const rows = Math.max(SVG_SIZE.rows, 3 * model.view.rows.length + 16);
-    const lines = trimmed(
+    const lines = trimTrailingBlanks(
       frameLines(withFilledGraphs(model), { ...SVG_SIZE, rows }, { colours: "256", ascii }),
     );
     savePicture(renderSvg(lines, SVG_SIZE.columns, `quorate dash: ${clusterName}`));
@@ -66,7 +67,7 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
 
 async function sampleTraffic(dashboard: Dashboard, { onProgress }: DashOptions): Promise<void> {
   onProgress?.(`sampling the traffic for ${SAMPLING_MS / 1000} s`);
-  await until(
+  await waitUntil(
     dashboard,
     2 * SAMPLING_MS,
     () => sampledMs(dashboard.cluster.samples) >= SAMPLING_MS,
@@ -95,7 +96,11 @@ function withFilledGraphs(model: ScreenModel): ScreenModel {
 }
 
 /** Waits for a change after which `isDone` holds, but at most `waitMs`. */
-async function until(dashboard: Dashboard, waitMs: number, isDone: () => boolean): Promise<void> {
+async function waitUntil(
+  dashboard: Dashboard,
+  waitMs: number,
+  isDone: () => boolean,
+): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const timer = setTimeout(resolve, waitMs);
   const stop = dashboard.onChange(() => {
@@ -107,19 +112,19 @@ async function until(dashboard: Dashboard, waitMs: number, isDone: () => boolean
 }
 
 /** Explains a recent episode, such as an election, with one sentence for each of its steps. */
-async function printSteps(
+async function printExplanation(
   dashboard: Dashboard,
   kind: Episode["kind"],
   options: DashOptions,
 ): Promise<number> {
   const { stdout, stderr } = options;
   const { ascii } = styleOf(options, false);
-  const episode = await dashboard.player.find(kind, dashboard.model().view.nowMs);
-  if (typeof episode === "string") {
-    await write(stderr, `error: ${printable(episode)}\n`);
+  const episodeOrError = await dashboard.player.find(kind, dashboard.model().view.nowMs);
+  if (typeof episodeOrError === "string") {
+    await write(stderr, `error: ${printable(episodeOrError)}\n`);
     return 1;
   }
-  const text = `${episodeSentences(episode).join("\n")}\n`;
+  const text = `${episodeSentences(episodeOrError).join("\n")}\n`;
   await write(stdout, ascii ? toAscii(text) : text);
   return 0;
 }
@@ -146,7 +151,7 @@ async function saveAnimation(dashboard: Dashboard, options: DashOptions): Promis
   return 0;
 }
 
-function trimmed(lines: readonly string[]): string[] {
+function trimTrailingBlanks(lines: readonly string[]): string[] {
   return lines
     .slice(0, lines.findLastIndex((line) => line.trim() !== "") + 1)
     .map((line) => line.trimEnd());
@@ -158,7 +163,7 @@ function trimmed(lines: readonly string[]): string[] {
  */
 function hasPastEvents({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(
-    ({ verdict: linkState, via }) => linkState === "live" && via === undefined,
+    ({ linkState, via }) => linkState === "live" && via === undefined,
   );
   return live.every(({ lastSequence }) => lastSequence > 0);
 }

@@ -14,7 +14,7 @@ export interface DashOptions extends Pick<
   /** Null if no node of this cluster runs on this machine; then none can be killed or started. */
   readonly localActions: LocalActions | null;
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
-  readonly hint: (text: string) => string;
+  readonly rewriteHint: (text: string) => string;
   /** Print one frame and exit. */
   readonly once: boolean;
   /** With `once`: receives the frame as an SVG, and nothing is printed. */

@@ -1,14 +1,14 @@
 import { hasAllCauses } from "../cluster/events/causal-order.ts";
 import { CLUSTER_SUBJECT, type FeedLine } from "../dash-state/event-feed.ts";
 import { printable, timeOfDay } from "./text/format.ts";
-import { sentences } from "./text/sentences.ts";
+import { clusterStateSentences } from "./text/sentences.ts";
 import type { ClusterMoment } from "../dash-state/moments.ts";
 import { type ClusterView, selectView } from "../dash-state/select.ts";
 import { toAscii } from "./text/ascii.ts";
 
 export interface PlainLogOptions {
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
-  readonly hint: (text: string) => string;
+  readonly rewriteHint: (text: string) => string;
   readonly ascii: boolean;
   readonly write: (line: string) => void;
 }
@@ -47,7 +47,7 @@ export class PlainLog {
   /** Writes the new lines that can no longer change or move; with `isFinal`, all new lines. */
   update({ cluster, atMs: nowMs }: ClusterMoment, isFinal = false): void {
     const { feed } = cluster;
-    this.#summarize(selectView(cluster, nowMs));
+    this.#queueSummaryIfChanged(selectView(cluster, nowMs));
     const unwritten = feed.filter(({ number }) => !this.#printedLineNumbers.has(number));
     const isHeld = (line: FeedLine): boolean =>
       !isFinal && nowMs - line.receivedMs < (hasAllCauses(line, feed) ? HOLD_MS : HOLD_MAX_MS);
@@ -69,14 +69,14 @@ export class PlainLog {
     for (const { text } of this.#heldSummaries.splice(0, count)) this.#write(text);
   }
 
-  #summarize(view: ClusterView): void {
-    const model = { view, hint: this.#options.hint };
+  #queueSummaryIfChanged(view: ClusterView): void {
+    const model = { view, hint: this.#options.rewriteHint };
     const conditions = view.rows.map((row) => `${row.id} ${row.condition}`).join(" ");
     const { reasons, term, up, size } = view.report;
-    const summary = [view.health, term, up, size, conditions, ...reasons].join(" ");
-    if (summary !== this.#lastSummaryKey && view.hasFinishedConnecting) {
-      this.#lastSummaryKey = summary;
-      const text = `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${sentences(model).join(" ")}`;
+    const summaryKey = [view.health, term, up, size, conditions, ...reasons].join(" ");
+    if (summaryKey !== this.#lastSummaryKey && view.hasFinishedConnecting) {
+      this.#lastSummaryKey = summaryKey;
+      const text = `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${clusterStateSentences(model).join(" ")}`;
       this.#heldSummaries.push({ atMs: view.nowMs, text });
     }
   }
@@ -87,8 +87,8 @@ export class PlainLog {
 }
 
 function feedText(line: FeedLine): string {
-  const times = line.times > 1 ? ` ×${line.times}` : "";
+  const repeatSuffix = line.occurrenceCount > 1 ? ` ×${line.occurrenceCount}` : "";
   const glyph = { info: "·", good: "✓", warning: "!", bad: "✗" }[line.severity];
   const subject = printable(line.subject ?? CLUSTER_SUBJECT);
-  return `${timeOfDay(line.atMs, "ms")} ${glyph} ${subject} ${printable(line.text)}${times}`;
+  return `${timeOfDay(line.atMs, "ms")} ${glyph} ${subject} ${printable(line.text)}${repeatSuffix}`;
 }

@@ -11,9 +11,9 @@ import { DemoLoad } from "./controls/demo-load.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp, LookupClient } from "./controls/lookups.ts";
 import type { ClusterSubscriber } from "../cluster/observation/cluster-subscriber.ts";
-import { nowMs, openStreams, streamClient } from "../dash-state/stream.ts";
+import { nowMs, openStreams, createStreamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
-import { milliseconds } from "./text/format.ts";
+import { compactLatency } from "./text/format.ts";
 import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 /** How long the prompt waits for a write. */
@@ -26,7 +26,7 @@ const CLOCK_INTERVAL_MS = 250;
  * Interval between polls of the local node processes. A poll reads files and /proc, and sends no
  * requests.
  */
-const LOCAL_INTERVAL_MS = 1_000;
+const PROCESS_POLL_INTERVAL_MS = 1_000;
 
 /** The streams, the client and the timers that feed one {@link Dashboard}. */
 export class DashRuntime {
@@ -34,24 +34,26 @@ export class DashRuntime {
   readonly #options: DashOptions;
   readonly #includesPastEvents: boolean;
   readonly #episodes: LiveEpisodes;
-  readonly #lookupClient = new LookupClient(() => streamClient(this.#clusterClient.endpoints));
+  readonly #lookupClient = new LookupClient(() =>
+    createStreamClient(this.#clusterClient.endpoints),
+  );
   readonly #clusterClient: ClusterClient;
-  readonly #traces = new LiveTraces((address) => this.#getClient().inspect(address), nowMs);
+  readonly #traces = new LiveTraces((address) => this.#getStreamClient().inspect(address), nowMs);
   readonly #timers: NodeJS.Timeout[] = [];
-  readonly #closed = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   /**
    * The client for status streams and single-node requests. Unlike `#clusterClient`, it is never
    * replaced, because such requests keep working after the cluster is recreated.
    */
-  #client: QuorateClient | null = null;
+  #streamClient: QuorateClient | null = null;
   #streams: ClusterSubscriber | null = null;
-  #load: DemoLoad | null = null;
+  #demoLoad: DemoLoad | null = null;
   /**
    * The latest fetch of the current page's data: whether it is in flight, what it asked for, and
    * when it may be repeated.
    */
-  #lookup = { isInFlight: false, query: "", refreshAtMs: 0 };
+  #lastPageFetch = { isInFlight: false, query: "", refreshAtMs: 0 };
 
   /**
    * @param includesPastEvents - whether the feed starts with events from before the dashboard
@@ -62,17 +64,17 @@ export class DashRuntime {
     this.#includesPastEvents = includesPastEvents;
     this.#clusterClient = new ClusterClient(options.endpoints, () => this.dashboard.cluster);
     this.#episodes = new LiveEpisodes({
-      read: (address, after, timeoutMs) =>
-        this.#getClient().inspect(address, { timeoutMs }).trace(after),
+      readPage: (address, after, timeoutMs) =>
+        this.#getStreamClient().inspect(address, { timeoutMs }).trace(after),
       cluster: () => this.dashboard.cluster,
       nowMs,
-      refreshLocal: () => this.dashboard.tasks.refreshLocal(),
+      refreshProcessStates: () => this.dashboard.tasks.refreshLocalProcesses(),
     });
     this.dashboard = new Dashboard({
       ...options,
       episodes: options.replay?.episodes ?? this.#episodes,
       traces: this.#traces,
-      expireTimer: (address) => this.#getClient().inspect(address).expireTimer(),
+      expireTimer: (address) => this.#getStreamClient().inspect(address).expireTimer(),
       hasKeyboard: !options.once && options.stdin.isTTY,
       write: (key, value) => this.#write(key, value),
       endpoints: () => this.#clusterClient.endpoints,
@@ -99,42 +101,42 @@ export class DashRuntime {
       );
       return;
     }
-    await dashboard.tasks.refreshLocal();
+    await dashboard.tasks.refreshLocalProcesses();
     this.#streams = openStreams(
-      this.#getClient(),
+      this.#getStreamClient(),
       (input) => dashboard.dispatch(input),
       this.#includesPastEvents,
     );
-    dashboard.onChange(() => void this.#lookUp());
+    dashboard.onChange(() => void this.#fetchPageData());
     // Collect elections only in the interactive dashboard, because only there can the user ask to
     // replay an election.
     if (this.#includesPastEvents && !this.#options.once) {
       dashboard.onChange(() => this.#episodes.onClusterChange());
     }
-    const entries = new EntryReader(dashboard, () => this.#getClient(), nowMs);
+    const entryReader = new EntryReader(dashboard, () => this.#getStreamClient(), nowMs);
     if (this.#includesPastEvents && !this.#options.once) {
-      dashboard.onChange(() => entries.fetchNewEntries());
+      dashboard.onChange(() => entryReader.fetchNewEntries());
     }
     const load = new DemoLoad(() => this.#clusterClient.get());
-    this.#load = load;
+    this.#demoLoad = load;
     dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));
     this.#timers.push(
       setInterval(() => dashboard.dispatch({ kind: "clock" }), CLOCK_INTERVAL_MS),
-      setInterval(() => void this.#updateSubscriptions(), LOCAL_INTERVAL_MS),
+      setInterval(() => void this.#updateSubscriptions(), PROCESS_POLL_INTERVAL_MS),
     );
   }
 
   /** Closes the streams, timers and connections, and waits for running commands to finish. */
   async close(): Promise<void> {
-    this.#closed.abort();
+    this.#closeController.abort();
     for (const timer of this.#timers) {
       clearInterval(timer);
     }
     this.#streams?.stop();
-    await this.#load?.close();
+    await this.#demoLoad?.close();
     await this.#lookupClient.close();
     await this.#clusterClient.close();
-    await this.#client?.close();
+    await this.#streamClient?.close();
     const { commandsEnded } = this.dashboard;
     if (commandsEnded !== null) {
       this.#options.stderr.write("Waiting for the running command to finish.\n");
@@ -149,11 +151,11 @@ export class DashRuntime {
    */
   async #write(key: string, value: string): Promise<StatusMessage> {
     if (!this.#traces.isPolling) {
-      return await writeKey(this.#clusterClient.get(), key, value, this.#closed.signal);
+      return await writeKey(this.#clusterClient.get(), key, value, this.#closeController.signal);
     }
     const endpoints = [...this.#clusterClient.endpoints];
     await using client = connect({ endpoints, clientName: "quorate-dash", sessions: false });
-    return await writeKey(client, key, value, this.#closed.signal);
+    return await writeKey(client, key, value, this.#closeController.signal);
   }
 
   #animate(frameMs: number): void {
@@ -170,7 +172,7 @@ export class DashRuntime {
    */
   async #updateSubscriptions(): Promise<void> {
     const { dashboard } = this;
-    await dashboard.tasks.refreshLocal();
+    await dashboard.tasks.refreshLocalProcesses();
     for (const { address, id } of dashboard.cluster.local) {
       if (!dashboard.cluster.links.has(address)) this.#streams?.follow(address, id);
     }
@@ -180,9 +182,9 @@ export class DashRuntime {
     }
   }
 
-  #getClient(): QuorateClient {
-    this.#client ??= streamClient(this.#options.endpoints);
-    return this.#client;
+  #getStreamClient(): QuorateClient {
+    this.#streamClient ??= createStreamClient(this.#options.endpoints);
+    return this.#streamClient;
   }
 
   /**
@@ -190,9 +192,11 @@ export class DashRuntime {
    * fetches at once. Otherwise, to limit the load, a successful fetch is followed by a pause of at
    * least ten times its duration.
    */
-  async #lookUp(): Promise<void> {
+  async #fetchPageData(): Promise<void> {
     const { ui, cluster } = this.dashboard;
-    if (this.#lookup.isInFlight || !["log", "node", "keys", "history"].includes(ui.page)) return;
+    if (this.#lastPageFetch.isInFlight || !["log", "node", "keys", "history"].includes(ui.page)) {
+      return;
+    }
     const query = [
       ui.page,
       ui.selectedId,
@@ -202,23 +206,25 @@ export class DashRuntime {
       ui.frozenMoment?.atMs,
     ].join();
     const beganMs = nowMs();
-    if (query === this.#lookup.query && beganMs < this.#lookup.refreshAtMs) return;
+    if (query === this.#lastPageFetch.query && beganMs < this.#lastPageFetch.refreshAtMs) return;
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
-    this.#lookup.isInFlight = true;
+    this.#lastPageFetch.isInFlight = true;
     // A client never reads a revision older than one that it has seen. The history page reads the
     // newest revision. If it used the lookup client, that client could no longer read from a
     // lagging node.
     const client =
       ui.page === "history" ? this.#clusterClient.get() : this.#lookupClient.clientFor(selected);
-    const found = await lookUp(client, ui, selected, lookups);
-    const pauseMs = found.problem === null ? 10 * (nowMs() - beganMs) : 0;
-    this.#lookup = {
+    const pageData = await lookUp(client, ui, selected, lookups);
+    const pauseMs = pageData.problem === null ? 10 * (nowMs() - beganMs) : 0;
+    this.#lastPageFetch = {
       isInFlight: false,
       query,
       refreshAtMs: nowMs() + Math.max(2 * CLOCK_INTERVAL_MS, pauseMs),
     };
-    if (this.dashboard.cluster.generation === cluster.generation) this.dashboard.setLookups(found);
+    if (this.dashboard.cluster.generation === cluster.generation) {
+      this.dashboard.setLookups(pageData);
+    }
   }
 }
 
@@ -235,7 +241,7 @@ async function writeKey(
       timeoutMs: scaleIfSlow(WRITE_TIMEOUT_MS),
       signal,
     });
-    const took = `${milliseconds(performance.now() - startedAt)} ms`;
+    const took = `${compactLatency(performance.now() - startedAt)} ms`;
     const logPosition = `revision ${revision}, entry ${index} of term ${term}`;
     return { severity: "good", text: `wrote ${key} (${logPosition}, ${took})` };
   } catch (error) {

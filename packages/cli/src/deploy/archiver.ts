@@ -6,37 +6,40 @@
 import type { GeneratedFile } from "./deployment.ts";
 import { CONFIG_FOLDER, STATE_FOLDER } from "./deployment.ts";
 import type { KubernetesTarget } from "./kubernetes.ts";
-import { SANDBOX } from "./systemd-unit.ts";
+import { SANDBOX_DIRECTIVES } from "./systemd-unit.ts";
 
 const ARCHIVER_FOLDER = "archiver";
 export const ARCHIVER_PORT = 9380;
 
-const UNIT = "quorate-archiver";
+const SYSTEMD_UNIT_NAME = "quorate-archiver";
 const CREDENTIALS_FILE = "archiver.creds";
 const ENV_FILE = "archiver.env";
 /** Where the archiver's folder is installed, both on a host and in a container. */
 const INSTALLED_FOLDER = `${CONFIG_FOLDER}/${ARCHIVER_FOLDER}`;
 
-const DEFAULTS = ["ARCHIVE_RETENTION=7d", `ARCHIVE_HTTP_LISTEN=0.0.0.0:${ARCHIVER_PORT}`];
+const ENV_DEFAULTS = ["ARCHIVE_RETENTION=7d", `ARCHIVE_HTTP_LISTEN=0.0.0.0:${ARCHIVER_PORT}`];
 /**
- * A shell command that gives each variable in `DEFAULTS` its default, unless it already has a
+ * A shell command that gives each variable in `ENV_DEFAULTS` its default, unless it already has a
  * value.
  */
-const SHELL_DEFAULTS = `: ${DEFAULTS.map((pair) => `"\${${pair.replace("=", ":=")}}"`).join(" ")}`;
+const SET_DEFAULTS_COMMAND = `: ${ENV_DEFAULTS.map((pair) => `"\${${pair.replace("=", ":=")}}"`).join(" ")}`;
 
 /**
- * The archiver's command line. `expand` formats a reference to an environment variable, in systemd
- * or shell syntax, so that its value becomes a single argument.
+ * The archiver's command line. `formatVariable` formats a reference to an environment variable, in
+ * systemd or shell syntax, so that its value becomes a single argument.
  */
-function archiveCommand(expand: (variable: string) => string, credentials: string): string {
-  return `quorate archive ${expand("ARCHIVE_TARGET")} --retention ${expand("ARCHIVE_RETENTION")} --http-listen ${expand("ARCHIVE_HTTP_LISTEN")} --credentials ${credentials}/${CREDENTIALS_FILE}`;
+function archiveCommand(
+  formatVariable: (variable: string) => string,
+  credentialsFolder: string,
+): string {
+  return `quorate archive ${formatVariable("ARCHIVE_TARGET")} --retention ${formatVariable("ARCHIVE_RETENTION")} --http-listen ${formatVariable("ARCHIVE_HTTP_LISTEN")} --credentials ${credentialsFolder}/${CREDENTIALS_FILE}`;
 }
 
 /**
  * The container's script, for `sh -c`. It clears the image's QUORATE_CONFIG, which names a file
  * that only the nodes have.
  */
-const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED_FOLDER}/${ENV_FILE}; ${SHELL_DEFAULTS}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED_FOLDER)}`;
+const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED_FOLDER}/${ENV_FILE}; ${SET_DEFAULTS_COMMAND}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED_FOLDER)}`;
 
 export const ARCHIVER_GITIGNORE: GeneratedFile = {
   path: `${ARCHIVER_FOLDER}/.gitignore`,
@@ -44,37 +47,37 @@ export const ARCHIVER_GITIGNORE: GeneratedFile = {
 ${CREDENTIALS_FILE}
 ${ENV_FILE}
 `,
-  mustBeCurrent: false,
+  blocksUpdateIfEdited: false,
   belongsToUser: true,
 };
 
 export const ARCHIVER_UNIT: GeneratedFile = {
-  path: `${ARCHIVER_FOLDER}/${UNIT}.service`,
+  path: `${ARCHIVER_FOLDER}/${SYSTEMD_UNIT_NAME}.service`,
   text: `[Unit]
 Description=Quorate continuous backup
 After=network-online.target
 Wants=network-online.target
-# For ARCHIVE_TARGET=/var/lib/${UNIT}, mount the disk here.
-RequiresMountsFor=/var/lib/private/${UNIT}
+# For ARCHIVE_TARGET=/var/lib/${SYSTEMD_UNIT_NAME}, mount the disk here.
+RequiresMountsFor=/var/lib/private/${SYSTEMD_UNIT_NAME}
 StartLimitIntervalSec=0
 
 [Service]
 Type=exec
 # The archiver gets a private copy at each start. Restart it after renewing the file.
 LoadCredential=${CREDENTIALS_FILE}:${INSTALLED_FOLDER}/${CREDENTIALS_FILE}
-Environment=${DEFAULTS.join(" ")}
+Environment=${ENV_DEFAULTS.join(" ")}
 # Has ARCHIVE_TARGET and the AWS_* variables, and can override the line above.
 EnvironmentFile=${INSTALLED_FOLDER}/${ENV_FILE}
 ExecStart=/usr/bin/env ${archiveCommand((variable) => `\${${variable}}`, "${CREDENTIALS_DIRECTORY}")}
-SyslogIdentifier=${UNIT}
-StateDirectory=${UNIT}
+SyslogIdentifier=${SYSTEMD_UNIT_NAME}
+StateDirectory=${SYSTEMD_UNIT_NAME}
 StateDirectoryMode=0700
 
 # Holds a full backup on its way to the target, because /tmp may be in memory, and a downloaded
 # Node.js if the host's is older than 24. systemd 257 would mount it noexec.
-CacheDirectory=${UNIT}
-Environment=TMPDIR=/var/cache/${UNIT} XDG_CACHE_HOME=/var/cache/${UNIT}
-ExecPaths=-/var/cache/${UNIT}
+CacheDirectory=${SYSTEMD_UNIT_NAME}
+Environment=TMPDIR=/var/cache/${SYSTEMD_UNIT_NAME} XDG_CACHE_HOME=/var/cache/${SYSTEMD_UNIT_NAME}
+ExecPaths=-/var/cache/${SYSTEMD_UNIT_NAME}
 
 Restart=always
 RestartSec=5
@@ -83,12 +86,12 @@ RestartPreventExitStatus=2 127
 # A core dump would contain stored values and the credentials.
 LimitCORE=0
 
-${SANDBOX}
+${SANDBOX_DIRECTIVES}
 
 [Install]
 WantedBy=multi-user.target
 `,
-  mustBeCurrent: false,
+  blocksUpdateIfEdited: false,
 };
 
 /**
@@ -176,5 +179,5 @@ spec:
             - { name: secrets, mountPath: ${INSTALLED_FOLDER}, readOnly: true }
             - { name: tmp, mountPath: /tmp }
 `;
-  return { path: `${ARCHIVER_FOLDER}/kubernetes.yaml`, text, mustBeCurrent: false };
+  return { path: `${ARCHIVER_FOLDER}/kubernetes.yaml`, text, blocksUpdateIfEdited: false };
 }

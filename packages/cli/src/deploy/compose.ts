@@ -5,7 +5,7 @@ import { IMAGE_FOLDER } from "./image.ts";
 
 export const COMPOSE_FILE = "compose.yaml";
 export const VARIABLES_FILE = ".env";
-const MEMORY_LIMIT = "NODE_MEMORY_LIMIT";
+const MEMORY_LIMIT_VARIABLE = "NODE_MEMORY_LIMIT";
 
 /**
  * The `.env` file, which Compose reads automatically. Only a new cluster gets a memory limit: the
@@ -15,17 +15,20 @@ export function variablesFile(isNewCluster: boolean): GeneratedFile {
   const text = `# This file is yours, and so is compose.override.yaml, if you create it.
 # The memory limit of each node, or 0 for none. It sets the store's quota: 234 MiB for 1g, 576 MiB
 # for 2g, 1,258 MiB for 4g, and 2 GiB from 7g. See docs/guides/sizing.md.
-${MEMORY_LIMIT}=${isNewCluster ? "1g" : "0"}
+${MEMORY_LIMIT_VARIABLE}=${isNewCluster ? "1g" : "0"}
 `;
-  return { path: VARIABLES_FILE, text, mustBeCurrent: false, belongsToUser: true };
+  return { path: VARIABLES_FILE, text, blocksUpdateIfEdited: false, belongsToUser: true };
 }
 
 /** Returns a warning if the text of {@link VARIABLES_FILE} sets no memory limit. */
-export function memoryWarnings(variables: string): string[] {
-  const limit = new RegExp(String.raw`^[^#\n]*${MEMORY_LIMIT} *= *["']?[1-9]`, "mu");
-  if (limit.test(variables)) return [];
+export function memoryWarnings(envFileText: string): string[] {
+  const nonZeroLimitPattern = new RegExp(
+    String.raw`^[^#\n]*${MEMORY_LIMIT_VARIABLE} *= *["']?[1-9]`,
+    "mu",
+  );
+  if (nonZeroLimitPattern.test(envFileText)) return [];
   return [
-    `the nodes have no memory limit: set ${MEMORY_LIMIT} in ${VARIABLES_FILE} to at least 320 MiB + 3 × the quota that the store needs, such as 7g for the default of 2 GiB`,
+    `the nodes have no memory limit: set ${MEMORY_LIMIT_VARIABLE} in ${VARIABLES_FILE} to at least 320 MiB + 3 × the quota that the store needs, such as 7g for the default of 2 GiB`,
   ];
 }
 
@@ -64,7 +67,7 @@ x-container: &container
     core: 0
     nofile: 65536
   # Set in ${VARIABLES_FILE}. The store's quota follows it.
-  mem_limit: \${${MEMORY_LIMIT}:-0}
+  mem_limit: \${${MEMORY_LIMIT_VARIABLE}:-0}
   logging:
     driver: json-file
     options: { max-size: 20m, max-file: "5" }
@@ -91,5 +94,5 @@ ${ARCHIVER_SERVICE}
 volumes:
 ${nodes.map(({ name }) => `  ${name}:\n`).join("")}  archiver:
 `;
-  return { path: COMPOSE_FILE, text, mustBeCurrent: true };
+  return { path: COMPOSE_FILE, text, blocksUpdateIfEdited: true };
 }

@@ -17,7 +17,7 @@ import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import { CommandError } from "../shell/errors.ts";
 import { recordedChecksum, computeChecksum, withChecksum } from "./checksum-line.ts";
 import { CONFIG_FILE, type GeneratedFile, KEY_FILE, type PlannedNode } from "./deployment.ts";
-import { isUneditedReleasedFile } from "./released-files.ts";
+import { isUneditedLegacyFile } from "./released-files.ts";
 
 export interface WrittenFile {
   readonly path: string;
@@ -49,9 +49,9 @@ export class DeploymentFolder {
     this.#clusterId = clusterId;
     this.settings = this.#readSettings();
     const key = this.read(KEY_FILE);
-    if (key !== null) this.#requireCluster(KEY_FILE, this.#clusterOfKey(key));
+    if (key !== null) this.#requireSameCluster(KEY_FILE, this.#clusterIdOfKey(key));
     if (this.settings === null) return;
-    this.#requireCluster(CONFIG_FILE, this.settings["cluster-id"]);
+    this.#requireSameCluster(CONFIG_FILE, this.settings["cluster-id"]);
     // The key is written before the configuration. So a missing key was deleted, or the folder came
     // from version control.
     if (key === null) {
@@ -90,7 +90,7 @@ export class DeploymentFolder {
   }
 
   /** Never replaces a key, even one that a concurrent command has just written. */
-  async createKey(): Promise<WrittenFile> {
+  async createKeyIfMissing(): Promise<WrittenFile> {
     const path = join(this.path, KEY_FILE);
     if (existsSync(path)) return { path: KEY_FILE, outcome: "kept" };
     const text = serializeClusterKey(await createClusterKey(this.#clusterId));
@@ -111,7 +111,7 @@ export class DeploymentFolder {
     const existingText = this.read(path) ?? "";
     const missing = ca.filter((certificate) => !existingText.includes(certificate.trim()));
     if (missing.length === 0) return { path, outcome: "kept" };
-    return this.#replace(path, `${missing.join("")}${existingText}`);
+    return this.#createOrReplace(path, `${missing.join("")}${existingText}`);
   }
 
   /**
@@ -120,7 +120,9 @@ export class DeploymentFolder {
    */
   writeSettings(text: string): WrittenFile {
     const isUnchanged = isDeepStrictEqual(JSON.parse(text), this.settings);
-    return isUnchanged ? { path: CONFIG_FILE, outcome: "kept" } : this.#replace(CONFIG_FILE, text);
+    return isUnchanged
+      ? { path: CONFIG_FILE, outcome: "kept" }
+      : this.#createOrReplace(CONFIG_FILE, text);
   }
 
   /**
@@ -137,7 +139,7 @@ export class DeploymentFolder {
       computeChecksum(file.text),
     );
     return (
-      (!isCurrent || file.overridesFlags?.(existingText) === true) &&
+      (!isCurrent || file.contradictsFlags?.(existingText) === true) &&
       this.#isEdited(file.path, existingText)
     );
   }
@@ -148,24 +150,24 @@ export class DeploymentFolder {
     const existingText = this.read(path);
     const kept = { path, outcome: "kept" } as const;
     if (existingText !== null && (belongsToUser || !mayReplace)) return kept;
-    if (belongsToUser) return this.#replace(path, file.text);
+    if (belongsToUser) return this.#createOrReplace(path, file.text);
     const [newPath, checksum] = [`${path}.new`, computeChecksum(file.text)];
-    const proposedText = this.read(newPath);
+    const dotNewText = this.read(newPath);
     // An edited `.new` file is never deleted, and is backed up before it is replaced, because the
     // user may be merging their changes in it.
-    const isProposalEdited =
-      proposedText !== null && recordedChecksum(proposedText) !== computeChecksum(proposedText);
+    const isDotNewEdited =
+      dotNewText !== null && recordedChecksum(dotNewText) !== computeChecksum(dotNewText);
     if (this.conflictsWith(file)) {
-      if (recordedChecksum(proposedText ?? "") !== checksum) {
-        this.#replace(newPath, withChecksum(file), isProposalEdited);
+      if (recordedChecksum(dotNewText ?? "") !== checksum) {
+        this.#createOrReplace(newPath, withChecksum(file), isDotNewEdited);
       }
       return { ...kept, newPath };
     }
-    if (proposedText !== null && !isProposalEdited) {
+    if (dotNewText !== null && !isDotNewEdited) {
       withFileErrors(join(this.path, newPath), "written", () => rmSync(join(this.path, newPath)));
     }
     if (existingText !== null && recordedChecksum(existingText) === checksum) return kept;
-    return this.#replace(path, withChecksum(file));
+    return this.#createOrReplace(path, withChecksum(file));
   }
 
   /**
@@ -177,10 +179,10 @@ export class DeploymentFolder {
     if (checksum !== null) return checksum !== computeChecksum(text);
     const { settings, nodes, keyOwner } = this;
     const deployment = { clusterId: this.#clusterId, nodes, etcdPort: null };
-    return !isUneditedReleasedFile(path, text, { deployment, settings: settings ?? {}, keyOwner });
+    return !isUneditedLegacyFile(path, text, { deployment, settings: settings ?? {}, keyOwner });
   }
 
-  #replace(name: string, text: string, makesBackup = true): WrittenFile {
+  #createOrReplace(name: string, text: string, makesBackup = true): WrittenFile {
     const path = join(this.path, name);
     const existingText = this.read(name);
     withFileErrors(path, "written", () => {
@@ -205,7 +207,7 @@ export class DeploymentFolder {
     }
   }
 
-  #clusterOfKey(text: string): string {
+  #clusterIdOfKey(text: string): string {
     try {
       return parseClusterKey(text).clusterId;
     } catch (error) {
@@ -217,7 +219,7 @@ export class DeploymentFolder {
     }
   }
 
-  #requireCluster(name: string, actualId: unknown): void {
+  #requireSameCluster(name: string, actualId: unknown): void {
     if (actualId === this.#clusterId) return;
     const what = `${join(this.path, name)} does not belong to cluster "${this.#clusterId}"`;
     throw new CommandError("localConflict", what, {

@@ -44,13 +44,13 @@ export interface GeneratedFile {
    * edited it. If true, the command stops, because the deployment steps that it prints are safe
    * only when the file has the current node list and image. If false, the command only warns.
    */
-  readonly mustBeCurrent: boolean;
+  readonly blocksUpdateIfEdited: boolean;
   /**
    * Given the file as the user has edited it, returns whether it contradicts a flag passed to
    * `quorate new`, for example by listing a different number of nodes. If so, the edit is reported
    * as a conflict even if the generated `text` has not changed.
    */
-  readonly overridesFlags?: (edited: string) => boolean;
+  readonly contradictsFlags?: (editedText: string) => boolean;
   /**
    * True if the file is written only once, for the user to edit. Other generated files contain a
    * checksum line, which reveals edits. This file has none, and is never replaced or reported as
@@ -83,6 +83,6 @@ ${KEY_FILE}*
 *.tgz
 *.old
 `,
-  mustBeCurrent: false,
+  blocksUpdateIfEdited: false,
   belongsToUser: true,
 };

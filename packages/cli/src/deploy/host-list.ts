@@ -6,7 +6,7 @@ import { type Address, formatAddress, parseAddress } from "@quorate/wire/net";
 import { CommandError } from "../shell/errors.ts";
 import { DEFAULT_PORT, type PlannedNode } from "./deployment.ts";
 
-const HOST_NAME = /^(?!-)[\w-]{1,63}(?:\.(?!-)[\w-]{1,63})*\.?$/u;
+const HOST_NAME_PATTERN = /^(?!-)[\w-]{1,63}(?:\.(?!-)[\w-]{1,63})*\.?$/u;
 const HOST_EXAMPLES = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];
 
 /**
@@ -16,21 +16,21 @@ const HOST_EXAMPLES = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];
  * @throws CommandError `usage`.
  */
 export function parseHosts(
-  words: readonly string[],
+  hostArgs: readonly string[],
   existingNodes: readonly PlannedNode[] = [],
 ): PlannedNode[] {
-  const parsedHosts = words.flatMap((word) => word.split(",")).map(parseHost);
+  const parsedHosts = hostArgs.flatMap((hostArg) => hostArg.split(",")).map(parseHost);
   const usedNames = new Set([...parsedHosts, ...existingNodes].map(({ name }) => name));
   // Number new nodes from the highest number in use, so that a gap left by a removed node is not
   // filled with its old name.
-  let number = Math.max(
+  let lastNodeNumber = Math.max(
     0,
     ...existingNodes.map(({ name }) => Number(/^n(\d+)$/u.exec(name)?.[1] ?? 0)),
   );
   const unusedName = (): string => {
-    do number += 1;
-    while (usedNames.has(`n${number}`));
-    return `n${number}`;
+    do lastNodeNumber += 1;
+    while (usedNames.has(`n${lastNodeNumber}`));
+    return `n${lastNodeNumber}`;
   };
   const nodes = parsedHosts.map(({ name, address }) => ({
     name: name ?? existingNodes.find((node) => node.address === address)?.name ?? unusedName(),
@@ -59,21 +59,23 @@ export function isLoopback(node: PlannedNode): boolean {
  * and a suffix such as `.abcdef`. The name must therefore leave room for that suffix, and must not
  * end in one itself.
  */
-function parseHost(word: string): { name: string | null; address: string } {
-  const equalsIndex = word.indexOf("=");
-  const name = equalsIndex === -1 ? null : word.slice(0, equalsIndex);
+function parseHost(hostArg: string): { name: string | null; address: string } {
+  const equalsIndex = hostArg.indexOf("=");
+  const name = equalsIndex === -1 ? null : hostArg.slice(0, equalsIndex);
   if (name !== null && (!isIdentifier(`${name}.abcdef`) || nameOfMember(name) !== name)) {
     throw new CommandError("usage", `"${name}" is not a valid node name`, {
       why: [
         "a name has 1 to 57 characters (A-Z a-z 0-9 . _ -), and starts with a letter or digit",
         "it cannot end in a dot and six hexadecimal digits, which mark a node that joined later",
       ],
-      try: [`n1=${word.slice(equalsIndex + 1)}`],
+      try: [`n1=${hostArg.slice(equalsIndex + 1)}`],
     });
   }
-  const address = normalizeAddress(word.slice(equalsIndex + 1));
+  const address = normalizeAddress(hostArg.slice(equalsIndex + 1));
   if (address === null || address.port === 0) {
-    throw new CommandError("usage", `"${word}" is not [NODE=]HOST[:PORT]`, { try: HOST_EXAMPLES });
+    throw new CommandError("usage", `"${hostArg}" is not [NODE=]HOST[:PORT]`, {
+      try: HOST_EXAMPLES,
+    });
   }
   if (["0.0.0.0", "::"].includes(address.host)) {
     throw new CommandError("usage", `other nodes cannot connect to ${address.host}`, {
@@ -98,7 +100,7 @@ function normalizeAddress(text: string): Address | null {
     const canonicalHost = URL.parse(`tcp://[${host}]`)?.hostname.slice(1, -1);
     return canonicalHost === undefined ? null : { host: canonicalHost, port };
   }
-  const isValid = /^[\d.]+$/u.test(host) ? isIP(host) === 4 : HOST_NAME.test(host);
+  const isValid = /^[\d.]+$/u.test(host) ? isIP(host) === 4 : HOST_NAME_PATTERN.test(host);
   return isValid ? { host: host.toLowerCase(), port } : null;
 }
 

@@ -31,7 +31,7 @@ export const TARBALL: string = `${IMAGE_FOLDER}/quorate.tgz`;
 export const CONTAINER_DATA_DIRECTORY: string = `${STATE_FOLDER}/data`;
 
 /** The user `node` of the base image. */
-const IMAGE_USER = 1000;
+const IMAGE_USER_ID = 1000;
 
 export const DOCKERFILE: GeneratedFile = {
   path: `${IMAGE_FOLDER}/Dockerfile`,
@@ -46,11 +46,11 @@ ENV QUORATE_CONFIG=${CONFIG_FOLDER}/${CONFIG_FILE}
 ENV QUORATED_LISTEN=0.0.0.0:${DEFAULT_PORT}
 # Compiled code, with which a node restarts in less time and memory.
 ENV XDG_CACHE_HOME=${STATE_FOLDER}
-USER ${IMAGE_USER}:${IMAGE_USER}
+USER ${IMAGE_USER_ID}:${IMAGE_USER_ID}
 EXPOSE ${DEFAULT_PORT} ${HTTP_PORT}
 ENTRYPOINT ["quorated"]
 `,
-  mustBeCurrent: false,
+  blocksUpdateIfEdited: false,
 };
 
 /**
@@ -68,14 +68,16 @@ export async function packThisPackage(folder: string): Promise<void> {
     const flags = ["--ignore-scripts", "--loglevel=error", "--update-notifier=false"];
     const pathFlags = [`--pack-destination=${tempFolder}`, `--cache=${join(tempFolder, "cache")}`];
     await promisify(execFile)("npm", ["pack", packageRoot(), ...flags, ...pathFlags]);
-    const packed = readdirSync(tempFolder).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
-    const differs =
-      existsSync(target) && !readFileSync(target).equals(readFileSync(join(tempFolder, packed)));
-    if (differs) {
+    const tarballName =
+      readdirSync(tempFolder).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
+    const replacesDifferentTarball =
+      existsSync(target) &&
+      !readFileSync(target).equals(readFileSync(join(tempFolder, tarballName)));
+    if (replacesDifferentTarball) {
       copyFileSync(target, join(tempFolder, "old"));
       renameSync(join(tempFolder, "old"), `${target}.old`);
     }
-    renameSync(join(tempFolder, packed), target);
+    renameSync(join(tempFolder, tarballName), target);
   } catch (error) {
     throwIfInterrupted((error as ExecFileException).signal);
     throw new CommandError("failed", `${target} cannot be written; the other files are complete`, {

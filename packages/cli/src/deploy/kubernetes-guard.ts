@@ -53,5 +53,5 @@ spec: { policyName: ${name}, validationActions: [${action}] }
   const text = `# Needs Kubernetes 1.30 and the rights of a cluster administrator.
 ${policy("scale", "statefulsets, statefulsets/scale", "Deny", noScaleDownRule)}---
 ${policy("rollout", "statefulsets", "Warn", unchangedTemplateRule)}`;
-  return { path: GUARD_FILE, text, mustBeCurrent: true };
+  return { path: GUARD_FILE, text, blocksUpdateIfEdited: true };
 }

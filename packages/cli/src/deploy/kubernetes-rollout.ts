@@ -9,7 +9,7 @@ import { IMAGE_FOLDER } from "./image.ts";
  * and keeps its last output in `$said`. The shell ignores `set -e` inside a function that `await`
  * runs, so such functions chain their commands with `&&`.
  */
-const FUNCTIONS = String.raw`kube() { kubectl -n "$namespace" "$@"; }
+const SHELL_FUNCTIONS = String.raw`kube() { kubectl -n "$namespace" "$@"; }
 field() { kube get "$1" -o "jsonpath=$2"; }
 admin() { kube exec "service/$name" -c quorate -- quorate "$@"; }
 fail() { printf '%s\n' "$@" >&2; exit 1; }
@@ -77,7 +77,7 @@ stop_pod() {
     kube delete --raw "/api/v1/namespaces/$namespace/pods/$1" -f -
 }`;
 
-const CHECKS = String.raw`planned=$(kube create -k "$folder" --dry-run=client -o 'jsonpath={.kind}/{.metadata.name} {.spec.replicas}{"\n"}')
+const PREFLIGHT_CHECKS = String.raw`planned=$(kube create -k "$folder" --dry-run=client -o 'jsonpath={.kind}/{.metadata.name} {.spec.replicas}{"\n"}')
 count=$(echo "$planned" | sed -n "s|^StatefulSet/$name ||p")
 [ -n "$count" ] || fail "error: the files in $folder have no StatefulSet $name"
 running=$(field "$set" '{.spec.replicas}')
@@ -102,7 +102,7 @@ while [ "$number" -lt "$count" ]; do
   number=$((number + 1))
 done`;
 
-const STEPS = String.raw`# Not every kind of apply removes these fields of 0.2.0, and they exclude the new ones.
+const ROLLOUT_STEPS = String.raw`# Not every kind of apply removes these fields of 0.2.0, and they exclude the new ones.
 if [ "$(field "$set" '{.spec.updateStrategy.type}')" != OnDelete ]; then
   budget=$(kube get "pdb/$name" --ignore-not-found -o name)
   [ -z "$budget" ] || kube patch "$budget" --type=merge -p '{"spec":{"maxUnavailable":null}}'
@@ -143,14 +143,14 @@ set -eu
 name=${clusterId} namespace=${namespace} patience=\${1:-600}
 folder=$(dirname "$0") set=statefulset/$name
 
-${FUNCTIONS}
+${SHELL_FUNCTIONS}
 
 case $patience in *[!0-9]* | 0?*) fail "error: $patience is not a number of seconds" ;; esac
-${CHECKS}
+${PREFLIGHT_CHECKS}
 
-${STEPS}
+${ROLLOUT_STEPS}
 `;
-  return { path: ROLLOUT_FILE, text, mustBeCurrent: true };
+  return { path: ROLLOUT_FILE, text, blocksUpdateIfEdited: true };
 }
 
 interface RolloutTarget extends KubernetesTarget {
@@ -159,49 +159,52 @@ interface RolloutTarget extends KubernetesTarget {
 }
 
 /**
- * Shell commands that start the pods, or that update them if `running` lists existing nodes. If the
- * update removes a pod, its node must already have left the cluster. Lines that start with `#` are
- * instructions for the user to follow before running any command.
+ * Shell commands that start the pods, or that update them if `existingNodes` lists existing nodes.
+ * If the update removes a pod, its node must already have left the cluster. Lines that start with
+ * `#` are instructions for the user to follow before running any command.
  */
 export function podCommands(
   { clusterId, nodes }: Deployment,
   { namespace, image, folder, hasNewImage }: RolloutTarget,
-  running: readonly PlannedNode[],
+  existingNodes: readonly PlannedNode[],
 ): string[] {
-  const file = (name: string): string => quoteForShell(`${folder}/${name}`);
+  const quotedPath = (name: string): string => quoteForShell(`${folder}/${name}`);
   const kubectl = `kubectl -n ${namespace}`;
-  const build = [
-    `docker build -t ${quoteForShell(image)} ${file(IMAGE_FOLDER)}`,
+  const imageBuildCommands = [
+    `docker build -t ${quoteForShell(image)} ${quotedPath(IMAGE_FOLDER)}`,
     image.includes("/")
       ? `docker push ${quoteForShell(image)}`
       : `# run the docker build below and load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
   ];
   // The admission policies may fail to apply, because they need administrator rights and a recent
   // Kubernetes version. That is only a warning.
-  const guard = `{ kubectl apply -f ${file(GUARD_FILE)} || echo 'warning: nothing guards against kubectl scale'; }`;
-  if (running.length === 0) {
+  const applyScalingGuardCommand = `{ kubectl apply -f ${quotedPath(GUARD_FILE)} || echo 'warning: nothing guards against kubectl scale'; }`;
+  if (existingNodes.length === 0) {
     return [
-      `# choose the storage class, the volumes' size and the memory limit in ${file(OVERLAY_FILE)}`,
-      ...build,
-      `${kubectl} create secret generic ${clusterId} --from-file=${file(KEY_FILE)}`,
+      `# choose the storage class, the volumes' size and the memory limit in ${quotedPath(OVERLAY_FILE)}`,
+      ...imageBuildCommands,
+      `${kubectl} create secret generic ${clusterId} --from-file=${quotedPath(KEY_FILE)}`,
       `kubectl apply -k ${quoteForShell(folder)}`,
-      guard,
+      applyScalingGuardCommand,
       // Wait for Running rather than Ready, because no pod is ready before `quorate init`.
       `${kubectl} wait statefulset/${clusterId} --for=jsonpath='{.status.replicas}'=${nodes.length}`,
       `${kubectl} wait pod -l app.kubernetes.io/name=quorate,app.kubernetes.io/instance=${clusterId} --for=jsonpath='{.status.phase}'=Running --timeout=5m`,
     ];
   }
-  const claims = running
+  const obsoleteVolumeClaims = existingNodes
     .filter((old) => nodes.every(({ name }) => name !== old.name))
     .map(({ name }) => `data-${name}`);
   return [
     ...(hasNewImage
-      ? ["# if you are going back to an earlier image, leave out the docker commands", ...build]
+      ? [
+          "# if you are going back to an earlier image, leave out the docker commands",
+          ...imageBuildCommands,
+        ]
       : []),
-    guard,
-    `sh ${file(ROLLOUT_FILE)}`,
-    ...(claims.length === 0
+    applyScalingGuardCommand,
+    `sh ${quotedPath(ROLLOUT_FILE)}`,
+    ...(obsoleteVolumeClaims.length === 0
       ? []
-      : [`${kubectl} delete pvc --ignore-not-found ${claims.join(" ")}`]),
+      : [`${kubectl} delete pvc --ignore-not-found ${obsoleteVolumeClaims.join(" ")}`]),
   ];
 }

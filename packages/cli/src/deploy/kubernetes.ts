@@ -22,14 +22,14 @@ export const ROLLOUT_FILE = "rollout.sh";
 /** The defaults in the Kustomize base, which the user can change in the overlay. */
 const POD_DEFAULTS = { memory: "1Gi", storage: "10Gi" } as const;
 
-const CLIENT_SUFFIX = "-client";
+const CLIENT_SERVICE_SUFFIX = "-client";
 
 /**
  * At most 52 characters. Kubernetes builds a label from a StatefulSet's name plus 11 characters,
  * and a label is limited to 63.
  */
-const STATEFUL_SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
-const NAMESPACE = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/u;
+const STATEFUL_SET_NAME_PATTERN = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
+const NAMESPACE_PATTERN = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/u;
 
 export interface KubernetesTarget {
   readonly namespace: string;
@@ -41,14 +41,14 @@ export interface KubernetesTarget {
  * @throws CommandError `usage`.
  */
 export function planPods(clusterId: string, namespace: string, count: number): PlannedNode[] {
-  if (!STATEFUL_SET_NAME.test(clusterId)) {
+  if (!STATEFUL_SET_NAME_PATTERN.test(clusterId)) {
     throw new CommandError("usage", `Kubernetes does not accept the name "${clusterId}"`, {
       why: [
         "it needs 1 to 52 lower-case letters, digits and inner hyphens, starting with a letter",
       ],
     });
   }
-  if (!NAMESPACE.test(namespace)) {
+  if (!NAMESPACE_PATTERN.test(namespace)) {
     throw new CommandError("usage", `"${namespace}" is not a Kubernetes namespace`, {
       why: ["a namespace has 1 to 63 lower-case letters, digits and inner hyphens"],
     });
@@ -71,14 +71,14 @@ export function parseKubernetesTarget(
 }
 
 /** Whether the user has edited the manifests so that they contradict these flags of `quorate new`. */
-export function overridesFlags(
+export function manifestsContradictFlags(
   manifests: string,
   flags: Partial<KubernetesTarget & { nodes: number; etcd: boolean; etcdPort: number }>,
 ): boolean {
   const { image, namespace } = parseKubernetesTarget(manifests);
   const replicas = /^ +replicas: *(\d+)/mu.exec(manifests)?.[1];
   const etcdPort = /^ +"etcd-listen": *"?(?:\S*:)?(\d+)/mu.exec(manifests)?.[1] ?? "none";
-  const pairs = [
+  const requestedAndActual = [
     [flags.image, image],
     [flags.namespace, namespace],
     [flags.nodes, replicas],
@@ -86,7 +86,7 @@ export function overridesFlags(
   ];
   return (
     (flags.etcd === true && etcdPort === "none") ||
-    pairs.some(
+    requestedAndActual.some(
       ([requested, actual]) =>
         requested !== undefined && actual !== undefined && String(requested) !== actual,
     )
@@ -149,7 +149,7 @@ spec:
         quorate/settings: "${settingsDigest(settings)}"
     spec:
 ${podSpec(name, labels)}
-${containers(image, etcdPort, tlsNames(settings, clusterId + CLIENT_SUFFIX, namespace))}
+${containers(image, etcdPort, tlsNames(settings, clusterId + CLIENT_SERVICE_SUFFIX, namespace))}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -158,7 +158,7 @@ ${containers(image, etcdPort, tlsNames(settings, clusterId + CLIENT_SUFFIX, name
         resources:
           requests: { storage: ${POD_DEFAULTS.storage} }
 `;
-  return { path: KUBERNETES_FILE, text, mustBeCurrent: true };
+  return { path: KUBERNETES_FILE, text, blocksUpdateIfEdited: true };
 }
 
 function services(
@@ -166,7 +166,7 @@ function services(
   labels: string,
   etcdPort: number | null,
 ): string {
-  const etcd = etcdPort === null ? "" : `\n    - { name: etcd, port: ${etcdPort} }`;
+  const etcdPortLine = etcdPort === null ? "" : `\n    - { name: etcd, port: ${etcdPort} }`;
   return `apiVersion: v1
 kind: Service
 ${metadata()}
@@ -177,16 +177,16 @@ spec:
   selector: ${labels}
   ports:
     - { name: quorate, port: ${DEFAULT_PORT} }
-    - { name: metrics, port: ${HTTP_PORT} }${etcd}
+    - { name: metrics, port: ${HTTP_PORT} }${etcdPortLine}
 ---
 # For clients: it leads only to pods that are ready.
 apiVersion: v1
 kind: Service
-${metadata(CLIENT_SUFFIX)}
+${metadata(CLIENT_SERVICE_SUFFIX)}
 spec:
   selector: ${labels}
   ports:
-    - { name: quorate, port: ${DEFAULT_PORT} }${etcd}`;
+    - { name: quorate, port: ${DEFAULT_PORT} }${etcdPortLine}`;
 }
 
 /**
@@ -224,8 +224,8 @@ function podSpec(name: string, labels: string): string {
         podAntiAffinity:
           # Preferred, so that the pods also start on a cluster with fewer machines.
           preferredDuringSchedulingIgnoredDuringExecution:
-${spreadOver("kubernetes.io/hostname", 100, labels)}
-${spreadOver("topology.kubernetes.io/zone", 50, labels)}
+${antiAffinityTerm("kubernetes.io/hostname", 100, labels)}
+${antiAffinityTerm("topology.kubernetes.io/zone", 50, labels)}
       volumes:
         - name: configuration
           projected:
@@ -237,7 +237,7 @@ ${spreadOver("topology.kubernetes.io/zone", 50, labels)}
           emptyDir: {}`;
 }
 
-function spreadOver(topologyKey: string, weight: number, labels: string): string {
+function antiAffinityTerm(topologyKey: string, weight: number, labels: string): string {
   return `            - weight: ${weight}
               podAffinityTerm:
                 topologyKey: ${topologyKey}
@@ -245,8 +245,12 @@ function spreadOver(topologyKey: string, weight: number, labels: string): string
                   matchLabels: ${labels}`;
 }
 
-function containers(image: string, etcdPort: number | null, names: readonly unknown[]): string {
-  const etcd =
+function containers(
+  image: string,
+  etcdPort: number | null,
+  tlsHostNames: readonly unknown[],
+): string {
+  const etcdPortLine =
     etcdPort === null ? "" : `\n            - { name: etcd, containerPort: ${etcdPort} }`;
   return `      containers:
         - name: quorate
@@ -257,10 +261,10 @@ function containers(image: string, etcdPort: number | null, names: readonly unkn
                 fieldRef: { fieldPath: metadata.name }
             - { name: QUORATED_HTTP_LISTEN, value: "${HTTP_PORT}" }
             - { name: QUORATE_HOLD_UPGRADES, value: "true" }
-            - { name: QUORATED_TLS_NAMES, value: ${JSON.stringify(names.join())} }
+            - { name: QUORATED_TLS_NAMES, value: ${JSON.stringify(tlsHostNames.join())} }
           ports:
             - { name: quorate, containerPort: ${DEFAULT_PORT} }
-            - { name: metrics, containerPort: ${HTTP_PORT} }${etcd}
+            - { name: metrics, containerPort: ${HTTP_PORT} }${etcdPortLine}
           # Ready once it has caught up with a leader, so no pod is ready before quorate init.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
@@ -292,12 +296,12 @@ function containers(image: string, etcdPort: number | null, names: readonly unkn
  * their own containers and volume claims, which also have fields such as `image`.
  */
 function findListItem(yaml: string, key: string, name: string): string {
-  const code = yaml.replaceAll(/ *#.*/gu, "").replaceAll(/^ *\n/gmu, "");
-  const list = new RegExp(String.raw`^ *${key}: *\n(( *)- .*\n(?:\2[- ] .*\n)*)`, "mu");
-  const [, lines = "", indent = ""] = list.exec(`${code}\n`) ?? [];
+  const yamlWithoutComments = yaml.replaceAll(/ *#.*/gu, "").replaceAll(/^ *\n/gmu, "");
+  const listPattern = new RegExp(String.raw`^ *${key}: *\n(( *)- .*\n(?:\2[- ] .*\n)*)`, "mu");
+  const [, lines = "", indent = ""] = listPattern.exec(`${yamlWithoutComments}\n`) ?? [];
   const items = lines.replaceAll(new RegExp(`^${indent}`, "gmu"), "").split(/^-/mu);
-  const named = new RegExp(String.raw`^ {1,4}name: ["']?${name}["']? *$`, "mu");
-  return items.find((item) => named.test(item)) ?? items[1] ?? "";
+  const namePattern = new RegExp(String.raw`^ {1,4}name: ["']?${name}["']? *$`, "mu");
+  return items.find((item) => namePattern.test(item)) ?? items[1] ?? "";
 }
 
 /**
@@ -308,13 +312,13 @@ function findListItem(yaml: string, key: string, name: string): string {
 export function overlayFile(clusterId: string, base: string): GeneratedFile {
   const container = findListItem(base, "containers", "quorate");
   const claim = findListItem(base, "volumeClaimTemplates", "data");
-  const patchLine = (path: string, key: string, defaultValue: string | null): string => {
-    const code = path.startsWith(CLAIM_SPEC_PATH) ? claim : container;
-    const found =
-      new RegExp(String.raw`\b${key}: *([^\s,}]+)`, "u").exec(code)?.[1] ?? defaultValue;
-    return `${found === defaultValue ? "# " : ""}- { op: add, path: ${path}, value: ${found ?? "fast"} }`;
+  const patchLine = (path: string, keyPattern: string, defaultValue: string | null): string => {
+    const itemYaml = path.startsWith(CLAIM_SPEC_PATH) ? claim : container;
+    const valueInBase =
+      new RegExp(String.raw`\b${keyPattern}: *([^\s,}]+)`, "u").exec(itemYaml)?.[1] ?? defaultValue;
+    return `${valueInBase === defaultValue ? "# " : ""}- { op: add, path: ${path}, value: ${valueInBase ?? "fast"} }`;
   };
-  const memory = (kind: string): string =>
+  const memoryPatchLine = (kind: string): string =>
     patchLine(
       `${POD_SPEC_PATH}/containers/0/resources/${kind}/memory`,
       `${kind}:[^]*?memory`,
@@ -331,8 +335,8 @@ patches:
       - { op: test, path: ${POD_SPEC_PATH}/containers/0/name, value: quorate }
 
       # Memory. The store's quota follows the limit: 234 MiB for 1Gi.
-      ${memory("requests")}
-      ${memory("limits")}
+      ${memoryPatchLine("requests")}
+      ${memoryPatchLine("limits")}
 
       # Storage. Choose it before the first start, because Kubernetes refuses to change it.
       ${patchLine(`${CLAIM_SPEC_PATH}/storageClassName`, "storageClassName", null)}
@@ -341,7 +345,7 @@ patches:
   # For OpenShift, which assigns the user and the group itself. It covers the nodes and the archiver.
   # - { target: { kind: "StatefulSet|Deployment", name: "${clusterId}(-archiver)?" }, patch: "- { op: remove, path: ${POD_SPEC_PATH}/securityContext/fsGroup }" }
 `;
-  return { path: OVERLAY_FILE, text, mustBeCurrent: false, belongsToUser: true };
+  return { path: OVERLAY_FILE, text, blocksUpdateIfEdited: false, belongsToUser: true };
 }
 
 /** Warnings about flags that `overlay` may override. Only Kustomize could tell for certain. */
@@ -349,13 +353,15 @@ export function overrideWarnings(
   overlay: string,
   flags: { readonly image?: string; readonly nodes?: number },
 ): string[] {
-  const code = overlay.replaceAll(/#.*/gu, "");
+  const yamlWithoutComments = overlay.replaceAll(/#.*/gu, "");
   const warning = (what: string, flag: string): string =>
     `${OVERLAY_FILE} sets ${what}, which overrides ${flag}: change or remove it there before you follow the steps`;
   return [
-    ...(flags.image !== undefined && /\bimages?:|\/image\b/u.test(code)
+    ...(flags.image !== undefined && /\bimages?:|\/image\b/u.test(yamlWithoutComments)
       ? [warning("an image", "--image")]
       : []),
-    ...(flags.nodes !== undefined && /\breplicas\b/u.test(code) ? [warning("replicas", "-n")] : []),
+    ...(flags.nodes !== undefined && /\breplicas\b/u.test(yamlWithoutComments)
+      ? [warning("replicas", "-n")]
+      : []),
   ];
 }

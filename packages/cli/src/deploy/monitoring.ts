@@ -21,7 +21,7 @@ export function monitoringFiles(
   const copies = ["alerts.yml", "dashboard.json"].map((name) => {
     const source = join(packageRoot(), FOLDER, name);
     const text = withFileErrors(source, "read", () => readFileSync(source, "utf8"));
-    return { path: `${FOLDER}/${name}`, text, mustBeCurrent: false };
+    return { path: `${FOLDER}/${name}`, text, blocksUpdateIfEdited: false };
   });
   const targets = nodes.map((node) =>
     formatAddress({ host: hostOf(node), port: httpPortOf(node) }),
@@ -47,7 +47,12 @@ ${targets.map((target) => `          - "${target}"\n`).join("")}  # The archiver
 `;
   return [
     ...copies,
-    { path: `${FOLDER}/prometheus.yml`, text, mustBeCurrent: false },
-    { path: `${FOLDER}/archiver.yml`, text: archiver, mustBeCurrent: false, belongsToUser: true },
+    { path: `${FOLDER}/prometheus.yml`, text, blocksUpdateIfEdited: false },
+    {
+      path: `${FOLDER}/archiver.yml`,
+      text: archiver,
+      blocksUpdateIfEdited: false,
+      belongsToUser: true,
+    },
   ];
 }

@@ -32,7 +32,7 @@ import {
   kubernetesFile,
   OVERLAY_FILE,
   overlayFile,
-  overridesFlags,
+  manifestsContradictFlags,
   overrideWarnings,
   parseKubernetesTarget,
   planPods,
@@ -41,7 +41,7 @@ import { podCommands, rolloutFile } from "./kubernetes-rollout.ts";
 import { monitoringFiles } from "./monitoring.ts";
 import {
   disableCommand,
-  hostCommands,
+  installAndStartCommands,
   httpPortOf,
   leftoverUnitWarnings,
   findNodesWithNamedUnits,
@@ -87,9 +87,9 @@ export interface Platform {
    * The nodes whose address has changed. They use their new address only after `startCommands` and
    * then `restartCommands` have been run.
    */
-  readonly moved?: readonly PlannedNode[];
+  readonly readdressedNodes?: readonly PlannedNode[];
   /** The command that stops a removed node. Absent if `startCommands` does that. */
-  readonly stop?: (node: PlannedNode) => string;
+  readonly stopCommand?: (node: PlannedNode) => string;
   /** The URLs of the etcd API. Empty if that API is disabled. */
   readonly etcdEndpoints: readonly string[];
   /** The shell command prefix that runs `quorate` with admin credentials. */
@@ -104,7 +104,7 @@ export interface Platform {
   readonly warnings?: () => string[];
 }
 
-const NODES_DEFAULT = 3;
+const DEFAULT_NODE_COUNT = 3;
 
 /** The platform that an earlier run wrote the folder for. */
 export function detectPlatform(folder: DeploymentFolder): PlatformName | null {
@@ -125,9 +125,13 @@ export const PLATFORMS: Readonly<
     PlatformName,
     (request: DeploymentRequest, folder: DeploymentFolder, program: string) => Platform
   >
-> = { hosts, compose, kubernetes };
+> = { hosts: hostsPlatform, compose: composePlatform, kubernetes: kubernetesPlatform };
 
-function hosts(request: DeploymentRequest, folder: DeploymentFolder, program: string): Platform {
+function hostsPlatform(
+  request: DeploymentRequest,
+  folder: DeploymentFolder,
+  program: string,
+): Platform {
   const read = (path: string): string | null => folder.read(path);
   const configuredDeployment = {
     clusterId: request.clusterId,
@@ -135,13 +139,13 @@ function hosts(request: DeploymentRequest, folder: DeploymentFolder, program: st
     etcdPort: null,
   };
   const nodes = request.hosts.length === 0 ? folder.nodes : parseHosts(request.hosts, folder.nodes);
-  const before = {
+  const previousDeployment = {
     ...configuredDeployment,
     nodesWithNamedUnits: findNodesWithNamedUnits(configuredDeployment, nodes, read),
   };
-  const deployment = { ...before, nodes, etcdPort: chooseEtcdPort(request, folder) };
-  rejectUnitChanges(before, deployment);
-  const changes = hostChanges(before.nodes, deployment.nodes);
+  const deployment = { ...previousDeployment, nodes, etcdPort: chooseEtcdPort(request, folder) };
+  rejectUnitChanges(previousDeployment, deployment);
+  const changes = hostChanges(previousDeployment.nodes, deployment.nodes);
   const etcdPorts = assignEtcdPorts(deployment, read);
   const target = { deployment, etcdPorts, folder: folder.path };
   return {
@@ -156,23 +160,23 @@ function hosts(request: DeploymentRequest, folder: DeploymentFolder, program: st
     startCommands: (running) => {
       const { immediateRestarts, rollingRestarts, added } = hostChanges(running, deployment.nodes);
       return [
-        ...hostCommands(target, immediateRestarts, "restart"),
+        ...installAndStartCommands(target, immediateRestarts, "restart"),
         // Also start the moved nodes, although they are restarted later, one at a time. Those
         // restarts wait for a healthy cluster, so a stopped node would block them. Starting a
         // running node is a no-op.
-        ...hostCommands(target, [...rollingRestarts, ...added], "enable --now"),
+        ...installAndStartCommands(target, [...rollingRestarts, ...added], "enable --now"),
       ];
     },
-    moved: changes.rollingRestarts,
-    restartCommands: (node) => hostCommands(target, [node], "restart"),
-    stop: (node) => disableCommand(node, before),
+    readdressedNodes: changes.rollingRestarts,
+    restartCommands: (node) => installAndStartCommands(target, [node], "restart"),
+    stopCommand: (node) => disableCommand(node, previousDeployment),
     warnings: () => [...outageWarnings(changes), ...leftoverUnitWarnings(deployment, read)],
     etcdEndpoints: etcdUrls(deployment, ({ name }) => etcdPorts.get(name) ?? deployment.etcdPort),
-    adminCommand: `${program} --config ${inFolder(folder, CONFIG_FILE)}`,
+    adminCommand: `${program} --config ${quotedPathIn(folder, CONFIG_FILE)}`,
   };
 }
 
-function compose(request: DeploymentRequest, folder: DeploymentFolder): Platform {
+function composePlatform(request: DeploymentRequest, folder: DeploymentFolder): Platform {
   const nodes = Array.from({ length: nodeCount(request, folder) }, (_, at) => ({
     name: `n${at + 1}`,
     address:
@@ -185,7 +189,7 @@ function compose(request: DeploymentRequest, folder: DeploymentFolder): Platform
     etcdPort: containerEtcdPort(request, folder),
   };
   // With -f, Compose would not read compose.override.yaml.
-  const docker = `docker compose --project-directory ${quoteForShell(folder.path)}`;
+  const composeCommand = `docker compose --project-directory ${quoteForShell(folder.path)}`;
   return {
     deployment,
     dataDirectory: CONTAINER_DATA_DIRECTORY,
@@ -194,7 +198,7 @@ function compose(request: DeploymentRequest, folder: DeploymentFolder): Platform
       variablesFile(folder.settings === null),
       {
         ...composeFile(deployment, folder.keyOwner),
-        overridesFlags: (edited) =>
+        contradictsFlags: (edited) =>
           request.nodes !== undefined &&
           (edited.match(/^ +n\d+: *\n +<<:/gmu) ?? nodes).length !== request.nodes,
       },
@@ -202,27 +206,35 @@ function compose(request: DeploymentRequest, folder: DeploymentFolder): Platform
       ...monitoringFiles(deployment, () => HTTP_PORT, "archiver"),
     ],
     startCommands: (running) => {
-      if (running.length === 0) return [`${docker} up -d`];
+      if (running.length === 0) return [`${composeCommand} up -d`];
       // Without --no-recreate, a changed file would restart all nodes at once.
-      const orphans = running.length > nodes.length ? " --remove-orphans" : "";
-      return [`${docker} build quorate`, `${docker} up -d --build --no-recreate${orphans}`];
+      const removeOrphansFlag = running.length > nodes.length ? " --remove-orphans" : "";
+      return [
+        `${composeCommand} build quorate`,
+        `${composeCommand} up -d --build --no-recreate${removeOrphansFlag}`,
+      ];
     },
     // Recreate the container, because `docker compose restart` would keep its old image and limits.
-    restartCommands: ({ name }) => [`${docker} up -d --build --force-recreate --no-deps ${name}`],
+    restartCommands: ({ name }) => [
+      `${composeCommand} up -d --build --force-recreate --no-deps ${name}`,
+    ],
     warnings: () => memoryWarnings(folder.read(VARIABLES_FILE) ?? ""),
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
-    adminCommand: `${docker} exec n1 quorate`,
-    healthWaitCommands: [`${docker} run --rm quorate ${WAIT_HEALTHY_COMMAND}`],
+    adminCommand: `${composeCommand} exec n1 quorate`,
+    healthWaitCommands: [`${composeCommand} run --rm quorate ${WAIT_HEALTHY_COMMAND}`],
   };
 }
 
-function kubernetes(request: DeploymentRequest, folder: DeploymentFolder): Platform {
+function kubernetesPlatform(request: DeploymentRequest, folder: DeploymentFolder): Platform {
   const { clusterId } = request;
-  const base = folder.read(KUBERNETES_FILE) ?? "";
-  const before = parseKubernetesTarget(base);
+  const existingManifest = folder.read(KUBERNETES_FILE) ?? "";
+  const previousTarget = parseKubernetesTarget(existingManifest);
   const namespace =
-    request.namespace ?? before.namespace ?? folder.nodes[0]?.address.split(".")[2] ?? "default";
-  const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
+    request.namespace ??
+    previousTarget.namespace ??
+    folder.nodes[0]?.address.split(".")[2] ??
+    "default";
+  const image = request.image ?? previousTarget.image ?? `quorate:${SOFTWARE_VERSION}`;
   const nodes = planPods(clusterId, namespace, nodeCount(request, folder));
   const deployment = { clusterId, nodes, etcdPort: containerEtcdPort(request, folder) };
   // `hasNewImage` is true whenever `--image` is given. Comparing with the manifest would be wrong:
@@ -238,10 +250,10 @@ function kubernetes(request: DeploymentRequest, folder: DeploymentFolder): Platf
     dataDirectory: CONTAINER_DATA_DIRECTORY,
     files: (configuration) => [
       DOCKERFILE,
-      overlayFile(clusterId, base),
+      overlayFile(clusterId, existingManifest),
       {
         ...kubernetesFile(deployment, target, configuration),
-        overridesFlags: (edited) => overridesFlags(edited, request),
+        contradictsFlags: (edited) => manifestsContradictFlags(edited, request),
       },
       rolloutFile(clusterId, namespace),
       guardFile(clusterId, namespace),
@@ -252,7 +264,7 @@ function kubernetes(request: DeploymentRequest, folder: DeploymentFolder): Platf
     startCommands: (running) => podCommands(deployment, target, running),
     restartCommands: () => [],
     warnings: () => [
-      ...(folder.settings === null ? [] : imageWarnings(request, before.image ?? null)),
+      ...(folder.settings === null ? [] : imageWarnings(request, previousTarget.image ?? null)),
       ...overrideWarnings(folder.read(OVERLAY_FILE) ?? "", request),
     ],
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
@@ -294,10 +306,10 @@ function containerEtcdPort(request: DeploymentRequest, folder: DeploymentFolder)
 }
 
 function nodeCount({ nodes }: DeploymentRequest, folder: DeploymentFolder): number {
-  return nodes ?? (folder.settings === null ? NODES_DEFAULT : folder.nodes.length);
+  return nodes ?? (folder.settings === null ? DEFAULT_NODE_COUNT : folder.nodes.length);
 }
 
-function inFolder({ path }: DeploymentFolder, name: string): string {
+function quotedPathIn({ path }: DeploymentFolder, name: string): string {
   return quoteForShell(`${path}/${name}`);
 }
 
@@ -347,18 +359,18 @@ interface HostChanges {
 }
 
 function hostChanges(running: readonly PlannedNode[], nodes: readonly PlannedNode[]): HostChanges {
-  const kept = nodes.flatMap((node) =>
+  const retainedNodes = nodes.flatMap((node) =>
     running.filter(({ name }) => name === node.name).map((old) => ({ old, node })),
   );
   // A new host name may refer to the same machine as before. A new IP address rarely does.
-  const onSameMachine = kept.filter(({ old, node }) => {
+  const onSameMachine = retainedNodes.filter(({ old, node }) => {
     const [from, to] = [hostOf(old), hostOf(node)];
     return from === to || isIP(from) === 0 || isIP(to) === 0;
   });
   // The health check connects only to the new addresses, so it works before the restarts only if
   // some node keeps its machine and port.
   const canWaitForHealth = onSameMachine.some(({ old, node }) => portOf(old) === portOf(node));
-  const moved = kept.filter(({ old, node }) => old.address !== node.address);
+  const moved = retainedNodes.filter(({ old, node }) => old.address !== node.address);
   const rolling = moved.filter(
     (move) => canWaitForHealth && onSameMachine.includes(move) && !isLoopback(move.node),
   );
@@ -402,18 +414,18 @@ function rejectUnitChanges(before: Deployment, after: Deployment): void {
         },
       );
     }
-    const successor = after.nodes.find(
+    const newUnitOwner = after.nodes.find(
       (node) =>
         node !== updatedNode && hostOf(node) === hostOf(old) && unitName(node, after) === unit,
     );
-    if (successor === undefined) continue;
-    const isAdded = before.nodes.every(({ name }) => name !== successor.name);
+    if (newUnitOwner === undefined) continue;
+    const isAdded = before.nodes.every(({ name }) => name !== newUnitOwner.name);
     if (updatedNode !== undefined && !isAdded) continue;
-    const what = `${successor.name} would take the unit and the data directory of ${old.name} on ${hostOf(old)}`;
+    const what = `${newUnitOwner.name} would take the unit and the data directory of ${old.name} on ${hostOf(old)}`;
     throw new CommandError("localConflict", what, {
       try: [
         ...(updatedNode === undefined && isAdded
-          ? [`${old.name}=${successor.address}, to keep the node and change its address`]
+          ? [`${old.name}=${newUnitOwner.address}, to keep the node and change its address`]
           : []),
         `take ${old.name} off that host with one --update, delete its data there, and use the host in the next`,
       ],

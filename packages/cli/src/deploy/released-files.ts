@@ -19,7 +19,7 @@ interface GeneratorInputs {
  * Checksums of the deployment files that release 0.2.0 generated. They were computed after
  * replacing each cluster-specific part of the file with `@`.
  */
-const CHECKSUMS: Readonly<Record<string, string>> = {
+const LEGACY_FILE_CHECKSUMS: Readonly<Record<string, string>> = {
   "compose.yaml": "a3e2025529f25ba0",
   "image/Dockerfile": "46d4ed424df44195",
   "kubernetes.yaml": "cbaaaf03b1bbb0c3",
@@ -32,23 +32,19 @@ const CHECKSUMS: Readonly<Record<string, string>> = {
 /**
  * Whether `text` is exactly what release 0.2.0 generated for this folder. Later releases put a
  * checksum line in each file to detect edits, but 0.2.0 did not. So this masks the cluster-specific
- * values, and compares the result with {@link CHECKSUMS}. Only the expected values are masked, so a
- * changed port or owner counts as an edit.
+ * values, and compares the result with {@link LEGACY_FILE_CHECKSUMS}. Only the expected values are
+ * masked, so a changed port or owner counts as an edit.
  */
-export function isUneditedReleasedFile(
-  path: string,
-  text: string,
-  inputs: GeneratorInputs,
-): boolean {
-  const kind = path.endsWith(".service") ? "quorate.service" : path;
-  const masked = variableParts(path, text, inputs).reduce(
+export function isUneditedLegacyFile(path: string, text: string, inputs: GeneratorInputs): boolean {
+  const checksumKey = path.endsWith(".service") ? "quorate.service" : path;
+  const masked = clusterSpecificParts(path, text, inputs).reduce(
     (rest, part) => rest.replaceAll(part, "@"),
     text,
   );
-  return computeChecksum(masked) === CHECKSUMS[kind];
+  return computeChecksum(masked) === LEGACY_FILE_CHECKSUMS[checksumKey];
 }
 
-function variableParts(path: string, text: string, inputs: GeneratorInputs): string[] {
+function clusterSpecificParts(path: string, text: string, inputs: GeneratorInputs): string[] {
   if (path.endsWith(".service")) {
     return systemdUnitParts(path.replace(/\.service$/u, ""), text, inputs);
   }
@@ -61,9 +57,11 @@ function systemdUnitParts(unit: string, text: string, { deployment }: GeneratorI
   const unitNode = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
   // A changed etcd API port does not count as an edit, because regenerating the systemd unit keeps
   // that port.
-  const etcd = / --etcd-listen \d+/u.exec(text)?.[0] ?? "";
+  const etcdListenFlag = / --etcd-listen \d+/u.exec(text)?.[0] ?? "";
   const flags =
-    unitNode === undefined ? "" : ` --name ${unitNode.name} --data-dir /var/lib/${unit}${etcd}`;
+    unitNode === undefined
+      ? ""
+      : ` --name ${unitNode.name} --data-dir /var/lib/${unit}${etcdListenFlag}`;
   return [
     `}/quorate.json${flags}\n`,
     ...(unitNode === undefined ? deployment.nodes : [unitNode]).map(
@@ -108,7 +106,7 @@ function manifestParts(text: string, { deployment, settings }: GeneratorInputs):
     return [];
   }
   const etcdPort = /"etcd-listen": "?(?:.*:)?(\d+)/u.exec(configMapJson)?.[1];
-  const ports = (field: string, indent: string): string =>
+  const portLines = (field: string, indent: string): string =>
     `${field}: 7081 }${etcdPort === undefined ? "" : `\n${indent}- { name: etcd, ${field}: ${etcdPort} }`}`;
   return [
     configMapJson,
@@ -116,8 +114,8 @@ function manifestParts(text: string, { deployment, settings }: GeneratorInputs):
     `namespace: "${nodes[0]?.address.split(".")[2]}"`,
     ...["name", "instance", "serviceName"].map((field) => `${field}: "${clusterId}"`),
     `replicas: ${nodes.length}\n`,
-    ports("port", " ".repeat(4)),
-    ports("containerPort", " ".repeat(12)),
+    portLines("port", " ".repeat(4)),
+    portLines("containerPort", " ".repeat(12)),
   ];
 }
 

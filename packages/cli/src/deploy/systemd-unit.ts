@@ -7,7 +7,7 @@ import { CONFIG_FILE, CONFIG_FOLDER, KEY_FILE } from "./deployment.ts";
  * `chown` copies the owner from the unit's runtime directory instead of naming the user, because a
  * minimal host cannot resolve the name of a `DynamicUser`.
  */
-function prepareData(unit: string): string {
+function prepareDataDirectoryLine(unit: string): string {
   const legacyDirectory = `private/${unit}`;
   const steps = [
     "cd /var/lib",
@@ -29,7 +29,7 @@ function prepareData(unit: string): string {
   return `ExecStartPre=+/bin/sh -ec '${steps.join("; \\\n  ")}'`;
 }
 
-export const SANDBOX = `DynamicUser=yes
+export const SANDBOX_DIRECTIVES = `DynamicUser=yes
 UMask=0077
 CapabilityBoundingSet=
 LockPersonality=yes
@@ -82,7 +82,7 @@ SyslogIdentifier=${unit}
 
 # The data belongs to the node's user, and is never moved. While the node is stopped, root owns the
 # top directory, which keeps out any other service that gets the same user id.
-${prepareData(unit)}
+${prepareDataDirectoryLine(unit)}
 ExecStopPost=-+chown root:root /var/lib/${unit}
 RuntimeDirectory=${unit}
 ReadWritePaths=-/var/lib/${unit}
@@ -105,7 +105,7 @@ LimitNOFILE=65536
 # A core dump would contain the cluster key.
 LimitCORE=0
 
-${SANDBOX}
+${SANDBOX_DIRECTIVES}
 
 [Install]
 WantedBy=multi-user.target

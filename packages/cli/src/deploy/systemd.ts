@@ -38,16 +38,18 @@ export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Depl
  * one on its host, that release switched it to `quorate.service` and left the old file behind.
  */
 export function findNodesWithNamedUnits(
-  earlier: Deployment,
+  previousDeployment: Deployment,
   nodes: readonly PlannedNode[],
-  read: (path: string) => string | null,
+  readFile: (path: string) => string | null,
 ): Set<string> {
-  const hasUnit = ({ name }: PlannedNode): boolean =>
-    recordedChecksum(read(`quorate-${name}.service`) ?? "") !== null ||
-    read(`quorate-${name}.service.new`) !== null;
+  const hasNamedUnitFile = ({ name }: PlannedNode): boolean =>
+    recordedChecksum(readFile(`quorate-${name}.service`) ?? "") !== null ||
+    readFile(`quorate-${name}.service.new`) !== null;
   const named = [
-    ...earlier.nodes.filter((node) => unitName(node, earlier) !== SHARED_UNIT),
-    ...[...earlier.nodes, ...nodes].filter(hasUnit),
+    ...previousDeployment.nodes.filter(
+      (node) => unitName(node, previousDeployment) !== SHARED_UNIT,
+    ),
+    ...[...previousDeployment.nodes, ...nodes].filter(hasNamedUnitFile),
   ];
   return new Set(named.map(({ name }) => name));
 }
@@ -58,11 +60,11 @@ export function findNodesWithNamedUnits(
  */
 export function leftoverUnitWarnings(
   deployment: Deployment,
-  read: (path: string) => string | null,
+  readFile: (path: string) => string | null,
 ): string[] {
   return deployment.nodes.flatMap((node) => {
     const file = `quorate-${node.name}.service`;
-    return unitName(node, deployment) === SHARED_UNIT && read(file) !== null
+    return unitName(node, deployment) === SHARED_UNIT && readFile(file) !== null
       ? `the steps assume that ${node.name} runs as quorate.service: if so, delete ${file}; if it still runs that unit, create an empty ${file}.new, and update again`
       : [];
   });
@@ -76,19 +78,21 @@ export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
   const usesSharedUnit = (one: PlannedNode): boolean => unitName(one, deployment) === SHARED_UNIT;
   // The shared unit file has a single HTTP port, which must be free on every host that uses the
   // file.
-  const neighbours = deployment.nodes.filter((other) =>
+  const nodesCompetingForPorts = deployment.nodes.filter((other) =>
     usesSharedUnit(node) ? usesSharedUnit(other) : machineOf(other) === machineOf(node),
   );
-  const taken = new Set(neighbours.map(portOf));
+  const takenPorts = new Set(nodesCompetingForPorts.map(portOf));
   const allocatePort = (wanted: number): number => {
     let port = wanted > PORT_MAX ? HTTP_PORT : wanted;
-    while (taken.has(port)) port = port === PORT_MAX ? HTTP_PORT : port + 1;
-    taken.add(port);
+    while (takenPorts.has(port)) port = port === PORT_MAX ? HTTP_PORT : port + 1;
+    takenPorts.add(port);
     return port;
   };
   if (usesSharedUnit(node)) return allocatePort(HTTP_PORT);
-  const ports = neighbours.map((other) => allocatePort(portOf(other) + HTTP_PORT - DEFAULT_PORT));
-  return ports[neighbours.indexOf(node)] ?? HTTP_PORT;
+  const ports = nodesCompetingForPorts.map((other) =>
+    allocatePort(portOf(other) + HTTP_PORT - DEFAULT_PORT),
+  );
+  return ports[nodesCompetingForPorts.indexOf(node)] ?? HTTP_PORT;
 }
 
 /** The port of etcd's API for each node that has a named unit, by node name. */
@@ -102,23 +106,23 @@ export type EtcdPortsByNode = ReadonlyMap<string, number>;
  */
 export function assignEtcdPorts(
   deployment: Deployment,
-  read: (path: string) => string | null,
+  readFile: (path: string) => string | null,
 ): EtcdPortsByNode {
   const { nodes, etcdPort } = deployment;
   const ports = new Map<string, number>();
   if (etcdPort === null) return ports;
   for (const node of nodes.filter((one) => unitName(one, deployment) !== SHARED_UNIT)) {
     const portMatch = /--etcd-listen (\d+)/u.exec(
-      read(`${unitName(node, deployment)}.service`) ?? "",
+      readFile(`${unitName(node, deployment)}.service`) ?? "",
     );
     if (portMatch !== null) ports.set(node.name, Number(portMatch[1]));
   }
   for (const node of nodes.filter(({ name }) => !ports.has(name))) {
-    const taken = nodes
+    const takenPorts = nodes
       .filter((other) => machineOf(other) === machineOf(node))
       .flatMap((other) => [portOf(other), httpPortOf(other, deployment), ports.get(other.name)]);
     let port = etcdPort;
-    while (taken.includes(port)) port += 1;
+    while (takenPorts.includes(port)) port += 1;
     const usesSharedUnit = unitName(node, deployment) === SHARED_UNIT;
     if (usesSharedUnit ? port !== etcdPort : port > PORT_MAX) {
       throw new CommandError("usage", `${node.name} cannot serve etcd's API at port ${etcdPort}`, {
@@ -136,13 +140,13 @@ function etcdFlag({ name }: PlannedNode, etcdPorts: EtcdPortsByNode): string {
 
 /**
  * Generates the systemd unit files.
- * @param addsEtcd Whether this run enables the etcd API. The named units must then be regenerated,
- * because each contains its node's etcd port.
+ * @param isEnablingEtcd Whether this run enables the etcd API. The named units must then be
+ * regenerated, because each contains its node's etcd port.
  */
 export function unitFiles(
   deployment: Deployment,
   etcdPorts: EtcdPortsByNode,
-  addsEtcd: boolean,
+  isEnablingEtcd: boolean,
 ): GeneratedFile[] {
   const units = new Map(deployment.nodes.map((node) => [unitName(node, deployment), node]));
   return [...units].map(([unit, node]) => {
@@ -150,19 +154,19 @@ export function unitFiles(
     return {
       path: `${unit}.service`,
       text: unitText(unit, httpPortOf(node, deployment), unit === SHARED_UNIT ? "" : flags),
-      mustBeCurrent: addsEtcd && unit !== SHARED_UNIT,
+      blocksUpdateIfEdited: isEnablingEtcd && unit !== SHARED_UNIT,
     };
   });
 }
 
-interface Hosts {
+interface InstallContext {
   readonly deployment: Deployment;
   readonly etcdPorts: EtcdPortsByNode;
   readonly folder: string;
 }
 
 /** A node on a loopback address does not run under systemd, so the user is asked to stop it. */
-function stopByHand({ name }: PlannedNode): string {
+function manualStopPrompt({ name }: PlannedNode): string {
   return `echo 'Stop the process of ${name} from another terminal, then press Enter.' && read -r reply`;
 }
 
@@ -171,21 +175,21 @@ function stopByHand({ name }: PlannedNode): string {
  * host may no longer exist.
  */
 export function disableCommand(node: PlannedNode, deployment: Deployment): string {
-  if (isLoopback(node)) return stopByHand(node);
+  if (isLoopback(node)) return manualStopPrompt(node);
   const disable = `systemctl disable --now ${unitName(node, deployment)}.service`;
   return `ssh -o ConnectTimeout=10 root@${hostOf(node)} ${disable} || echo 'warning: if ${node.name} still runs, or its host returns, run there: ${disable}'`;
 }
 
 /** The commands that install the folder's files on the hosts of `nodes`, and start those nodes. */
-export function hostCommands(
-  { deployment, etcdPorts, folder }: Hosts,
+export function installAndStartCommands(
+  { deployment, etcdPorts, folder }: InstallContext,
   nodes: readonly PlannedNode[],
   verb: "enable --now" | "restart",
 ): string[] {
   const inFolder = (name: string): string => quoteForShell(`${folder}/${name}`);
   if (nodes.some(isLoopback)) {
     return nodes.flatMap((node) => [
-      ...(verb === "restart" ? [stopByHand(node)] : []),
+      ...(verb === "restart" ? [manualStopPrompt(node)] : []),
       `env QUORATE_HOLD_UPGRADES=true quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)}${etcdFlag(node, etcdPorts)} &`,
     ]);
   }

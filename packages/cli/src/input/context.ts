@@ -38,10 +38,13 @@ export interface GlobalOptions {
   readonly verbose: boolean;
 }
 
-/** Handles Ctrl-C and SIGTERM. They exit the process at once, unless the command has called `claim`. */
+/**
+ * Handles Ctrl-C and SIGTERM. They exit the process at once, unless the command has called
+ * `enableGracefulStop`.
+ */
 export interface Interrupts {
   /** For a command that cleans up: the first interrupt aborts the signal, the second exits. */
-  claim(): AbortSignal;
+  enableGracefulStop(): AbortSignal;
   /** Removes the handlers, for a command that handles signals itself. */
   removeHandlers(): void;
 }
@@ -58,7 +61,7 @@ export interface ProcessContext {
    */
   readonly commandPrefix: string;
   /** Path of the running script. */
-  readonly script: string;
+  readonly scriptPath: string;
   readonly interrupts: Interrupts;
 }
 

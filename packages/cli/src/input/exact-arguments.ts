@@ -5,10 +5,10 @@ import { LOST_CHARACTER, textOfBytes } from "@quorate/wire/text";
 import type { Environment } from "../shell/environment.ts";
 
 /** The character that Node substitutes for invalid UTF-8. */
-const REPLACEMENT = "\ufffd";
+const REPLACEMENT_CHARACTER = "\ufffd";
 
 /** Variables that npm and similar runners set for their child processes. */
-const PACKAGE_RUNNERS = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
+const PACKAGE_RUNNER_VARIABLES = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
 
 /**
  * Recovers the exact bytes of the arguments, which Node decodes lossily. Each invalid UTF-8 byte
@@ -16,7 +16,7 @@ const PACKAGE_RUNNERS = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
  * `LOST_CHARACTER`, so that they are not mistaken for a typed U+FFFD.
  */
 export function exactArguments(args: readonly string[], environment: Environment): string[] {
-  if (!args.some((argument) => argument.includes(REPLACEMENT))) return [...args];
+  if (!args.some((argument) => argument.includes(REPLACEMENT_CHARACTER))) return [...args];
   const ownArguments = readCommandLine("self", args);
   // When this program is started under an older Node.js, it may relaunch itself as a child process.
   // The child gets arguments that were already decoded, so look for the original bytes in the
@@ -28,22 +28,22 @@ export function exactArguments(args: readonly string[], environment: Environment
   // Under npm or a similar runner the original bytes are lost: npm passes on only decoded text, and
   // overwrites its own command line in /proc.
   const hasOriginalBytes =
-    original !== null && !PACKAGE_RUNNERS.some((name) => name in environment);
+    original !== null && !PACKAGE_RUNNER_VARIABLES.some((name) => name in environment);
   return args.map((argument, at) => {
     const exact = original?.[at] ?? argument;
-    return hasOriginalBytes ? exact : exact.replaceAll(REPLACEMENT, LOST_CHARACTER);
+    return hasOriginalBytes ? exact : exact.replaceAll(REPLACEMENT_CHARACTER, LOST_CHARACTER);
   });
 }
 
 function hasReplacement(argument: string): boolean {
-  return argument.includes(REPLACEMENT);
+  return argument.includes(REPLACEMENT_CHARACTER);
 }
 
 /** The trailing arguments of a process. Null if they are unreadable or do not decode to `args`. */
-function readCommandLine(process: number | "self", args: readonly string[]): string[] | null {
+function readCommandLine(pid: number | "self", args: readonly string[]): string[] | null {
   let line: Buffer;
   try {
-    line = readFileSync(`/proc/${process}/cmdline`);
+    line = readFileSync(`/proc/${pid}/cmdline`);
   } catch {
     return null;
   }

@@ -5,7 +5,7 @@ import { isUtf8 } from "node:buffer";
  * in the input of `txn`, and in the keys and values that `watch` passes to a command.
  */
 
-const ESCAPES: Readonly<Record<string, number>> = {
+const BYTE_BY_ESCAPE_LETTER: Readonly<Record<string, number>> = {
   a: 7,
   b: 8,
   f: 12,
@@ -17,13 +17,13 @@ const ESCAPES: Readonly<Record<string, number>> = {
   "'": 39,
   '"': 34,
 };
-const ESCAPE_LETTERS: ReadonlyMap<number, string> = new Map(
-  Object.entries(ESCAPES)
+const ESCAPE_LETTER_BY_BYTE: ReadonlyMap<number, string> = new Map(
+  Object.entries(BYTE_BY_ESCAPE_LETTER)
     .filter(([name]) => name !== "'")
     .map(([name, code]) => [code, name]),
 );
 
-const PART =
+const ESCAPE_OR_PLAIN_TEXT =
   /\\(?:(?<name>[abfnrtv\\'"])|x(?<hex>[\dA-Fa-f]{2})|(?<octal>[0-3][0-7]{2})|(?:u(?<short>[\dA-Fa-f]{4})|U(?<long>[\dA-Fa-f]{8})))|(?<plain>[^\\]+)/uy;
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
@@ -31,26 +31,26 @@ const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
  * Decodes the contents of a Go string literal, given without its quotes. Returns null if an escape
  * is invalid.
  */
-export function decodeGoString(inner: string): Uint8Array | null {
+export function decodeGoString(literalBody: string): Uint8Array | null {
   const parts: Uint8Array[] = [];
-  PART.lastIndex = 0;
-  for (let end = 0; end < inner.length; end = PART.lastIndex) {
-    const part = decodePart(PART.exec(inner)?.groups ?? {});
+  ESCAPE_OR_PLAIN_TEXT.lastIndex = 0;
+  for (let end = 0; end < literalBody.length; end = ESCAPE_OR_PLAIN_TEXT.lastIndex) {
+    const part = decodePart(ESCAPE_OR_PLAIN_TEXT.exec(literalBody)?.groups ?? {});
     if (part === null) return null;
     parts.push(part);
   }
   return Buffer.concat(parts);
 }
 
-function decodePart(part: Readonly<Record<string, string | undefined>>): Uint8Array | null {
-  const { name, hex, octal, short, long, plain } = part;
+function decodePart(matchGroups: Readonly<Record<string, string | undefined>>): Uint8Array | null {
+  const { name, hex, octal, short, long, plain } = matchGroups;
   if (plain !== undefined) return Buffer.from(plain);
-  if (name !== undefined) return Buffer.of(ESCAPES[name] ?? 0);
+  if (name !== undefined) return Buffer.of(BYTE_BY_ESCAPE_LETTER[name] ?? 0);
   if (hex !== undefined) return Buffer.of(Number.parseInt(hex, 16));
   if (octal !== undefined) return Buffer.of(Number.parseInt(octal, 8));
   const code = Number.parseInt(short ?? long ?? "", 16);
-  const isCharacter = code <= 0x10_ff_ff && (code < 0xd8_00 || code > 0xdf_ff);
-  return isCharacter ? Buffer.from(String.fromCodePoint(code)) : null;
+  const isUnicodeScalar = code <= 0x10_ff_ff && (code < 0xd8_00 || code > 0xdf_ff);
+  return isUnicodeScalar ? Buffer.from(String.fromCodePoint(code)) : null;
 }
 
 /** Quotes bytes as Go's `%q` does. */
@@ -76,8 +76,8 @@ function characterAt(buffer: Buffer, at: number): string | null {
 
 function quotedCharacter(character: string): string {
   const code = character.codePointAt(0) ?? 0;
-  const name = ESCAPE_LETTERS.get(code);
-  if (name !== undefined) return `\\${name}`;
+  const escapeLetter = ESCAPE_LETTER_BY_BYTE.get(code);
+  if (escapeLetter !== undefined) return `\\${escapeLetter}`;
   if (PRINTABLE.test(character)) return character;
   if (code < 0x80) return `\\x${toHex(code, 2)}`;
   return code <= 0xff_ff ? `\\u${toHex(code, 4)}` : `\\U${toHex(code, 8)}`;

@@ -35,7 +35,7 @@ export async function openInput(
 
 /** The path to pass to `fs`: a buffer if the name is not valid UTF-8. */
 export function toFsPath(file: string): string | Buffer {
-  const path = withHome(file);
+  const path = expandTilde(file);
   const bytes = path.isWellFormed() ? null : bytesOfText(path);
   return bytes === null ? path : Buffer.from(bytes);
 }
@@ -44,7 +44,7 @@ export function toFsPath(file: string): string | Buffer {
  * Expands a leading `~` to the home directory. The shell does not do so in an argument such as
  * `--dir=~/cluster`.
  */
-export function withHome(path: string): string {
+export function expandTilde(path: string): string {
   return expandHome(path, homedir, existsSync);
 }
 

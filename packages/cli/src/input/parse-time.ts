@@ -19,12 +19,15 @@ const UNITS: readonly (readonly [name: RegExp, unitMs: number])[] = [
  */
 const AGE_PART = /(\d{1,9}(?:\.\d+|,\d{1,2})?) ?([a-z]+) ?/gu;
 
-const DAY = /(?<day>\d{4}-\d\d-\d\d|today|yesterday)/u.source;
-const CLOCK =
+const DAY_PATTERN = /(?<day>\d{4}-\d\d-\d\d|today|yesterday)/u.source;
+const TIME_OF_DAY_PATTERN =
   /(?<hour>\d\d?)(?::(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?|(?= ?[ap]m))/u
     .source;
-const ZONE = /(?<zone>z|utc|gmt|[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)/u.source;
-const TIME = new RegExp(`^(?:${DAY}(?:t| at | |$))?(?:${CLOCK} ?(?<half>[ap]m)? ?${ZONE}?)?$`, "u");
+const ZONE_PATTERN = /(?<zone>z|utc|gmt|[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)/u.source;
+const DATE_TIME_PATTERN = new RegExp(
+  `^(?:${DAY_PATTERN}(?:t| at | |$))?(?:${TIME_OF_DAY_PATTERN} ?(?<half>[ap]m)? ?${ZONE_PATTERN}?)?$`,
+  "u",
+);
 
 /**
  * Parses a time in the past: `2026-03-01T14:05:00Z`, `2026-03-01 14:05`, `14:05:30`, `yesterday
@@ -97,7 +100,7 @@ export function parseAge(text: string): number | null {
  * change of daylight saving time. Null if the text is not a time.
  */
 function parseInstants(text: string, nowMs: number): number[] | null {
-  const fields = text === "" ? undefined : TIME.exec(text)?.groups;
+  const fields = text === "" ? undefined : DATE_TIME_PATTERN.exec(text)?.groups;
   if (fields === undefined) return null;
   const { day = "today", zone } = fields;
   const zoneMs = zone === undefined ? null : zoneOffsetMs(zone);
@@ -105,7 +108,7 @@ function parseInstants(text: string, nowMs: number): number[] | null {
   const date = /^\d/u.test(day)
     ? day
     : new Date(todayMs - (day === "today" ? 0 : DAY_MS)).toISOString().slice(0, 10);
-  const isoText = `${date}T${formatClock(fields)}Z`;
+  const isoText = `${date}T${formatTimeOfDay(fields)}Z`;
   const wallClockMs = Date.parse(isoText);
   // `Date` would turn February 30 into a day in March.
   if (Number.isNaN(wallClockMs) || new Date(wallClockMs).toISOString() !== isoText) return null;
@@ -123,7 +126,7 @@ function parseInstants(text: string, nowMs: number): number[] | null {
  * Formats the matched fields as `HH:MM:SS.mmm`. `half` is "am" or "pm". An impossible hour such as
  * `13pm` becomes 99, so that the caller rejects it like any other field that is out of range.
  */
-function formatClock(fields: Readonly<Record<string, string | undefined>>): string {
+function formatTimeOfDay(fields: Readonly<Record<string, string | undefined>>): string {
   const { hour = "0", minute = "00", second = "00", fraction = "", half } = fields;
   let hours = Number(hour);
   if (half !== undefined) {

@@ -34,13 +34,17 @@ export async function printReply(
   { printer }: CommandContext,
   reply: Uint8Array,
 ): Promise<Record<string, JsonValue>> {
-  const json = readReplyStatus(reply) === null ? null : toJson(readResult(reply));
+  const typedResultJson = readReplyStatus(reply) === null ? null : toJson(readResult(reply));
   if (printer.format !== "json") {
-    const text = new RecordPrinter(printer);
-    await text.value(json === null ? reply : Buffer.from(json ?? "ok"));
-    await text.end();
+    const recordPrinter = new RecordPrinter(printer);
+    await recordPrinter.value(
+      typedResultJson === null ? reply : Buffer.from(typedResultJson ?? "ok"),
+    );
+    await recordPrinter.end();
   }
-  return json === null ? {} : { result: JSON.parse(json ?? "null") as JsonValue };
+  return typedResultJson === null
+    ? {}
+    : { result: JSON.parse(typedResultJson ?? "null") as JsonValue };
 }
 
 function readResult(reply: Uint8Array): unknown {

@@ -6,7 +6,7 @@ import type { Printer } from "../output/printer.ts";
  * permissions were rejected, the handler prints a note, so that the user knows why no events
  * arrive.
  */
-export function denialNotice(printer: Printer): (error: Error) => void {
+export function createAccessDeniedReporter(printer: Printer): (error: Error) => void {
   let lastShownCode: string | null = null;
   return (error) => {
     const code = denialCode(error);

@@ -12,10 +12,10 @@ export interface KeyFlags {
 
 /** Adds `<key>`, and the flag for keys that cannot be passed on a command line. */
 export function addKeyArgument(command: Command): Command {
-  return addKeyBase64(command.argument("<key>", "text, or any bytes: $'t\\xfcr'"));
+  return addKeyBase64Option(command.argument("<key>", "text, or any bytes: $'t\\xfcr'"));
 }
 
-export function addKeyBase64(command: Command): Command {
+export function addKeyBase64Option(command: Command): Command {
   return command.option(
     "--key-base64",
     "the key is in base64, as -o json prints binary keys",
@@ -25,7 +25,7 @@ export function addKeyBase64(command: Command): Command {
 
 /** Decodes a key argument, which may be empty. @throws CommandError `usage`. */
 export function parseKeyOrEmpty(text: string, { keyBase64 }: KeyFlags): Uint8Array {
-  return keyBase64 ? decodeBase64(text) : exactBytes(text, "key");
+  return keyBase64 ? decodeBase64(text) : rawArgumentBytes(text, "key");
 }
 
 export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
@@ -43,8 +43,8 @@ export function parseKey(text: string, flags: KeyFlags): Uint8Array {
 
 function decodeBase64(text: string): Uint8Array {
   // Ignore whitespace, because the `base64` command breaks long output into lines.
-  const digits = text.replaceAll(/\s/gu, "");
-  if (BASE64.test(digits)) return Buffer.from(digits, "base64");
+  const base64Text = text.replaceAll(/\s/gu, "");
+  if (BASE64.test(base64Text)) return Buffer.from(base64Text, "base64");
   throw new CommandError("usage", `--key-base64: "${text}" is not base64`, {
     try: ["quorate get --key-base64 dPxy"],
   });
@@ -55,12 +55,15 @@ function decodeBase64(text: string): Uint8Array {
  * @throws CommandError `usage` if a launcher such as npx has already replaced the invalid bytes.
  * Using such an argument could turn distinct keys into the same key, or corrupt a value.
  */
-export function exactBytes(text: string, what: "key" | "value" | "command" | "query"): Uint8Array {
+export function rawArgumentBytes(
+  text: string,
+  argumentKind: "key" | "value" | "command" | "query",
+): Uint8Array {
   const bytes = bytesOfText(text);
   if (bytes !== null) return bytes;
   throw new CommandError(
     "usage",
-    `the ${what} "${text}" lost bytes before it reached this program`,
+    `the ${argumentKind} "${text}" lost bytes before it reached this program`,
     {
       why: [
         "arguments that are not valid UTF-8 are corrupted by npx, and on systems without /proc",
@@ -70,7 +73,7 @@ export function exactBytes(text: string, what: "key" | "value" | "command" | "qu
         value: ["quorate put KEY - < file   (reads the value from a file)"],
         command: ["send it from a program, with client.apply"],
         query: ["send it from a program, with client.query"],
-      }[what],
+      }[argumentKind],
     },
   );
 }
@@ -90,6 +93,6 @@ export function formatKeyArguments(key: Uint8Array): string {
   if (key.includes(0) || text.includes("quorate ")) {
     return `--key-base64 ${Buffer.from(key).toString("base64")}`;
   }
-  const word = visibleText(text) === text ? quoteForShell(text) : escapeForShell(text);
-  return text.startsWith("-") ? `-- ${word}` : word;
+  const quotedKey = visibleText(text) === text ? quoteForShell(text) : escapeForShell(text);
+  return text.startsWith("-") ? `-- ${quotedKey}` : quotedKey;
 }

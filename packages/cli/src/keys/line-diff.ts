@@ -5,7 +5,7 @@ export interface DiffLine {
 }
 
 /** Unchanged lines shown around a change. */
-const CONTEXT = 2;
+const CONTEXT_LINES = 2;
 /**
  * The limit on line comparisons, which bounds time and memory. A changed block that would need more
  * is shown as entirely replaced.
@@ -14,29 +14,34 @@ const COMPARISONS_MAX = 4_000_000;
 
 /** The lines that were removed and added, with a little context. Empty if the two are equal. */
 export function lineDiff(before: readonly string[], after: readonly string[]): DiffLine[] {
-  const shorter = Math.min(before.length, after.length);
+  const shorterLength = Math.min(before.length, after.length);
   let commonPrefixLength = 0;
-  while (commonPrefixLength < shorter && before[commonPrefixLength] === after[commonPrefixLength]) {
+  while (
+    commonPrefixLength < shorterLength &&
+    before[commonPrefixLength] === after[commonPrefixLength]
+  ) {
     commonPrefixLength += 1;
   }
   if (commonPrefixLength === before.length && commonPrefixLength === after.length) return [];
   let commonSuffixLength = 0;
   while (
-    commonPrefixLength + commonSuffixLength < shorter &&
+    commonPrefixLength + commonSuffixLength < shorterLength &&
     before.at(-1 - commonSuffixLength) === after.at(-1 - commonSuffixLength)
   ) {
     commonSuffixLength += 1;
   }
   const lines = [
     ...withSign(" ", before.slice(0, commonPrefixLength)),
-    ...edits(
+    ...diffBlocks(
       before.slice(commonPrefixLength, before.length - commonSuffixLength),
       after.slice(commonPrefixLength, after.length - commonSuffixLength),
     ),
     ...withSign(" ", before.slice(before.length - commonSuffixLength)),
   ];
   const isShown = (at: number): boolean =>
-    lines.slice(Math.max(0, at - CONTEXT), at + CONTEXT + 1).some(({ sign }) => sign !== " ");
+    lines
+      .slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1)
+      .some(({ sign }) => sign !== " ");
   return lines.flatMap((line, at): DiffLine[] => {
     if (isShown(at)) return [line];
     return at === 0 || isShown(at - 1) ? [{ sign: "…", text: "" }] : [];
@@ -48,17 +53,17 @@ function withSign(sign: DiffLine["sign"], lines: readonly string[]): DiffLine[] 
 }
 
 /** Diffs two blocks of lines, using their longest common subsequence as the unchanged lines. */
-function edits(before: readonly string[], after: readonly string[]): DiffLine[] {
+function diffBlocks(before: readonly string[], after: readonly string[]): DiffLine[] {
   if (before.length * after.length > COMPARISONS_MAX) {
     return [...withSign("-", before), ...withSign("+", after)];
   }
   const width = after.length + 1;
-  const lengths = new Uint16Array((before.length + 1) * width);
+  const commonSubsequenceLengths = new Uint16Array((before.length + 1) * width);
   const commonLength = (beforeIndex: number, afterIndex: number): number =>
-    lengths[beforeIndex * width + afterIndex] ?? 0;
+    commonSubsequenceLengths[beforeIndex * width + afterIndex] ?? 0;
   for (let beforeIndex = before.length - 1; beforeIndex >= 0; beforeIndex--) {
     for (let afterIndex = after.length - 1; afterIndex >= 0; afterIndex--) {
-      lengths[beforeIndex * width + afterIndex] =
+      commonSubsequenceLengths[beforeIndex * width + afterIndex] =
         before[beforeIndex] === after[afterIndex]
           ? commonLength(beforeIndex + 1, afterIndex + 1) + 1
           : Math.max(

@@ -7,11 +7,11 @@ import type {
 } from "@quorate/client/lib";
 
 /** Number of records that are held in memory at a time to reverse their order. */
-export const PAGE_KEYS = 500;
+export const KEYS_PER_PAGE = 500;
 
 type Compare = (a: StoredRecord, b: StoredRecord) => number;
 
-const COMPARE: Readonly<Record<"version" | "create" | "mod" | "value", Compare>> = {
+const COMPARATORS: Readonly<Record<"version" | "create" | "mod" | "value", Compare>> = {
   version: (a, b) => a.version - b.version,
   create: (a, b) => a.createRevision - b.createRevision,
   mod: (a, b) => a.modRevision - b.modRevision,
@@ -30,7 +30,7 @@ export function orderedRange(
   const sign = order === "descend" ? -1 : 1;
   const keysOnly = options.keysOnly === true && sortBy !== "value";
   const unsortedRecords = client.range(keys, { ...options, limit: 0, keysOnly });
-  return sorted(unsortedRecords, (a, b) => sign * COMPARE[sortBy](a, b), options);
+  return sorted(unsortedRecords, (a, b) => sign * COMPARATORS[sortBy](a, b), options);
 }
 
 /**
@@ -43,15 +43,19 @@ async function* descending(
   { limit = 0, ...options }: RangeOptions,
 ): AsyncGenerator<StoredRecord> {
   const keyScan = client.range(keys, { ...options, keysOnly: true });
-  const starts: Uint8Array[] = [];
+  const pageStartKeys: Uint8Array[] = [];
   let count = 0;
   for await (const { key } of keyScan) {
-    if (count % PAGE_KEYS === 0) starts.push(new Uint8Array(key));
+    if (count % KEYS_PER_PAGE === 0) pageStartKeys.push(new Uint8Array(key));
     count += 1;
   }
   let remaining = limit === 0 ? count : limit;
-  for (let from = starts.pop(); from !== undefined && remaining > 0; from = starts.pop()) {
-    const size = Math.min(PAGE_KEYS, count - starts.length * PAGE_KEYS);
+  for (
+    let from = pageStartKeys.pop();
+    from !== undefined && remaining > 0;
+    from = pageStartKeys.pop()
+  ) {
+    const size = Math.min(KEYS_PER_PAGE, count - pageStartKeys.length * KEYS_PER_PAGE);
     const page = client.range({ from }, { ...options, revision: keyScan.revision, limit: size });
     const records: StoredRecord[] = [];
     for await (const record of page) records.push(record);
@@ -68,11 +72,13 @@ async function* sorted(
   compare: Compare,
   { limit = 0 }: RangeOptions,
 ): AsyncGenerator<StoredRecord> {
-  const max = limit === 0 ? Infinity : limit;
+  const maxRecords = limit === 0 ? Infinity : limit;
   let candidates: StoredRecord[] = [];
   for await (const record of records) {
     candidates.push(record);
-    if (candidates.length >= 2 * max) candidates = candidates.sort(compare).slice(0, max);
+    if (candidates.length >= 2 * maxRecords) {
+      candidates = candidates.sort(compare).slice(0, maxRecords);
+    }
   }
-  yield* candidates.sort(compare).slice(0, max);
+  yield* candidates.sort(compare).slice(0, maxRecords);
 }

@@ -17,7 +17,7 @@ import { wholeNumberArgument } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";
 import { decodeGoString } from "../input/go-string.ts";
 import { leaseIdArgument } from "./lease-arguments.ts";
-import { addKeyArgument, exactBytes, type KeyFlags, parseKey } from "./key-argument.ts";
+import { addKeyArgument, rawArgumentBytes, type KeyFlags, parseKey } from "./key-argument.ts";
 import { addPutFlags, type PutChoiceFlags, parsePutFlags } from "./put-flags.ts";
 import { addRangeArguments, parseKeySelection, type RangeFlags } from "./range-argument.ts";
 import { addSelectFlags, type SelectFlags, parseSelectFlags } from "./select-flags.ts";
@@ -25,8 +25,8 @@ import { addSelectFlags, type SelectFlags, parseSelectFlags } from "./select-fla
 /** A transaction parsed from text. */
 export interface ParsedTransaction {
   readonly compare: readonly Compare[];
-  readonly success: readonly LineStep[];
-  readonly failure: readonly LineStep[];
+  readonly success: readonly ParsedTxnStep[];
+  readonly failure: readonly ParsedTxnStep[];
 }
 
 const PROMPTS = {
@@ -38,7 +38,7 @@ const PROMPTS = {
 const PART_SEPARATOR_HINT =
   "an empty line ends a part: conditions, success requests, failure requests";
 
-const TARGETS: Readonly<Record<string, keyof CompareOperands>> = {
+const COMPARE_FIELD_BY_NAME: Readonly<Record<string, keyof CompareOperands>> = {
   ver: "version",
   version: "version",
   c: "create",
@@ -49,9 +49,9 @@ const TARGETS: Readonly<Record<string, keyof CompareOperands>> = {
   value: "value",
   lease: "lease",
 };
-const countArgument = wholeNumberArgument("compared with", 0, Number.MAX_SAFE_INTEGER);
+const parseNumericOperand = wholeNumberArgument("compared with", 0, Number.MAX_SAFE_INTEGER);
 
-const CONDITION =
+const CONDITION_PATTERN =
   /^(?<target>[a-z]+)\(\s*"(?<key>(?:[^"\\]|\\.)*)"\s*\)\s*(?<operator>!=|=|<|>)\s*(?:"(?<quoted>(?:[^"\\]|\\.)*)"|(?<bare>\w+))$/u;
 
 interface ReadOptions {
@@ -75,14 +75,14 @@ export async function readTransaction(
   showPrompt(PROMPTS.compare);
   const conditions = await reader.read(parseCondition);
   showPrompt(PROMPTS.success);
-  const success = await reader.read(parseStep);
+  const success = await reader.read(parseRequest);
   showPrompt(PROMPTS.failure);
   const separatorLine = reader.lineNumber;
-  const failure = await reader.read(parseStep);
+  const failure = await reader.read(parseRequest);
   const endsWithEmptyLine = !reader.isAtEnd;
   if (mustReachEnd) await reader.expectEnd();
   const transaction = { compare: conditions, success, failure };
-  rejectNoEffect(transaction, separatorLine);
+  rejectEmptyOrUnreachableRequests(transaction, separatorLine);
   // Failure requests without any success requests usually mean that the user typed one empty line
   // too many, so reject that. The exception is input that ends with an empty line: scripts written
   // for etcdctl always do, and may leave the success part empty on purpose.
@@ -92,7 +92,10 @@ export async function readTransaction(
   return transaction;
 }
 
-function rejectNoEffect(transaction: ParsedTransaction, separatorLine: number): void {
+function rejectEmptyOrUnreachableRequests(
+  transaction: ParsedTransaction,
+  separatorLine: number,
+): void {
   if (transaction.compare.length > 0) return;
   if (transaction.failure.length > 0) {
     const message = `line ${separatorLine}: the requests after this empty line would never run`;
@@ -175,13 +178,21 @@ class PartReader {
 }
 
 function parseCondition(line: string): Compare {
-  const { target = "", key = "", operator, quoted, bare } = CONDITION.exec(line)?.groups ?? {};
+  const {
+    target = "",
+    key = "",
+    operator,
+    quoted,
+    bare,
+  } = CONDITION_PATTERN.exec(line)?.groups ?? {};
   const keyBytes = decodeGoString(key);
   const operand = quoted === undefined ? Buffer.from(bare ?? "") : decodeGoString(quoted);
-  const field = TARGETS[target];
+  const field = COMPARE_FIELD_BY_NAME[target];
   if (operator === undefined || field === undefined || keyBytes === null || operand === null) {
     throw new CommandError("usage", 'expected a condition, such as mod("key") > "0"', {
-      why: [`a condition compares one of ${Object.keys(TARGETS).join(", ")} using =, !=, < or >`],
+      why: [
+        `a condition compares one of ${Object.keys(COMPARE_FIELD_BY_NAME).join(", ")} using =, !=, < or >`,
+      ],
     });
   }
   const comparison = operator as CompareOperator;
@@ -190,23 +201,24 @@ function parseCondition(line: string): Compare {
   if (field === "lease") {
     return compare(keyBytes, field, comparison, /^0+$/u.test(text) ? null : leaseIdArgument(text));
   }
-  return compare(keyBytes, field, comparison, countArgument(text));
+  return compare(keyBytes, field, comparison, parseNumericOperand(text));
 }
 
 /** The operation on one line of a transaction. */
-export type LineStep = Step<PutAnswer | ListAnswer | DeleteAnswer>;
+export type ParsedTxnStep = Step<PutAnswer | ListAnswer | DeleteAnswer>;
 
-type OnStep = (step: LineStep) => void;
+type OnRequest = (step: ParsedTxnStep) => void;
 
-const WORD = /(?:"(?<quoted>(?:[^"\\]|\\.)*)"|'(?<raw>[^']*)'|(?<bare>[^"'\s]\S*))(?:\s+|$)/uy;
+const WORD_PATTERN =
+  /(?:"(?<quoted>(?:[^"\\]|\\.)*)"|'(?<raw>[^']*)'|(?<bare>[^"'\s]\S*))(?:\s+|$)/uy;
 
 /**
  * Parses a transaction's request: `get`, `put` or `del`, with the same flags as the commands.
  *
  * @throws CommandError `usage`, or RequestError if the client library rejects it.
  */
-function parseStep(line: string): LineStep {
-  const steps: LineStep[] = [];
+function parseRequest(line: string): ParsedTxnStep {
+  const steps: ParsedTxnStep[] = [];
   const program = new Command().exitOverride().configureOutput({ outputError: () => undefined });
   for (const add of [addPut, addGet, addDel]) add(program, (step) => steps.push(step));
   try {
@@ -221,26 +233,26 @@ function parseStep(line: string): LineStep {
   throw new CommandError("usage", "expected a request: get, put or del");
 }
 
-function addPut(program: Command, onStep: OnStep): void {
+function addPut(program: Command, onStep: OnRequest): void {
   addPutFlags(addKeyArgument(program.command("put")).argument("[value]")).action(
     (key: string, value: string | undefined, flags: KeyFlags & PutChoiceFlags) => {
       if (value === undefined && !flags.ignoreValue) {
         throw new CommandError("usage", "the value is missing");
       }
-      const bytes = exactBytes(value ?? "", "value");
+      const bytes = rawArgumentBytes(value ?? "", "value");
       onStep(op.put(parseKey(key, flags), bytes, parsePutFlags(flags)));
     },
   );
 }
 
-function addGet(program: Command, onStep: OnStep): void {
+function addGet(program: Command, onStep: OnRequest): void {
   addSelectFlags(addRangeArguments(program.command("get"))).action(
     (key: string, end: string | undefined, flags: RangeFlags & SelectFlags) =>
       onStep(op.list(parseKeySelection(key, end, flags).keys, parseSelectFlags(flags))),
   );
 }
 
-function addDel(program: Command, onStep: OnStep): void {
+function addDel(program: Command, onStep: OnRequest): void {
   addRangeArguments(program.command("del"))
     .option("--prev-kv", "", false)
     .action((key: string, end: string | undefined, flags: RangeFlags & { prevKv: boolean }) =>
@@ -251,9 +263,9 @@ function addDel(program: Command, onStep: OnStep): void {
 /** Splits a line into words: bare, `"…"` with Go's escapes, or literal `'…'`. */
 function splitWords(line: string): string[] {
   const words: string[] = [];
-  WORD.lastIndex = 0;
-  for (let end = 0; end < line.length; end = WORD.lastIndex) {
-    const { quoted, raw, bare } = WORD.exec(line)?.groups ?? {};
+  WORD_PATTERN.lastIndex = 0;
+  for (let end = 0; end < line.length; end = WORD_PATTERN.lastIndex) {
+    const { quoted, raw, bare } = WORD_PATTERN.exec(line)?.groups ?? {};
     const bytes = quoted === undefined ? null : decodeGoString(quoted);
     const word = bytes === null ? (raw ?? bare) : textOfBytes(bytes);
     if (word === undefined) {

@@ -17,7 +17,7 @@ export interface ClusterSetup {
   /** Extra nodes that run and wait to be added to the cluster. */
   readonly spares?: number;
   /** Initial logs, given as the term of each entry. Entry 1 is committed. */
-  readonly prepared?: {
+  readonly initialState?: {
     readonly currentTerm: Term;
     readonly logs: readonly (readonly Term[])[];
     /**
@@ -67,7 +67,7 @@ export class Daemons {
   );
   readonly #portClaim: PortClaim;
   readonly #daemons = new Map<NodeId, ChildDaemon>();
-  readonly #killed = Promise.withResolvers<NodeId>();
+  readonly #killedFromOutside = Promise.withResolvers<NodeId>();
   #setup: ClusterSetup = { voters: 0 };
   #clusterId = "";
   /** The latest stderr output of any daemon, to explain a failed start. */
@@ -86,7 +86,7 @@ export class Daemons {
 
   private constructor(claim: PortClaim) {
     this.#portClaim = claim;
-    process.once("exit", this.#discard);
+    process.once("exit", this.#killNodesAndDeleteData);
   }
 
   /**
@@ -94,7 +94,7 @@ export class Daemons {
    * ends this process without disposing of this object. A paused node cannot notice that its parent
    * is gone, and would be left behind.
    */
-  readonly #discard = (): void => {
+  readonly #killNodesAndDeleteData = (): void => {
     for (const id of this.runningIds) this.processOf(id).signal("SIGKILL");
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
   };
@@ -105,7 +105,7 @@ export class Daemons {
 
   /** Resolves when someone other than the lab kills or stops a node. */
   get killedFromOutside(): Promise<NodeId> {
-    return this.#killed.promise;
+    return this.#killedFromOutside.promise;
   }
 
   get ids(): NodeId[] {
@@ -138,8 +138,8 @@ export class Daemons {
     await Promise.all(this.runningIds.map((id) => this.kill(id)));
     this.#setup = setup;
     this.#clusterId = `lab-${randomUUID()}`;
-    if (setup.prepared === undefined) return;
-    const { logs, ...shared } = setup.prepared;
+    if (setup.initialState === undefined) return;
+    const { logs, ...commonFields } = setup.initialState;
     const nodes = this.ids.map((id, at) => ({
       id,
       address: this.addressOf(id),
@@ -148,7 +148,7 @@ export class Daemons {
     }));
     await runLabProgram(
       "prepare",
-      JSON.stringify({ clusterId: this.#clusterId, ...shared, commitIndex: 1, nodes }),
+      JSON.stringify({ clusterId: this.#clusterId, ...commonFields, commitIndex: 1, nodes }),
     );
   }
 
@@ -197,11 +197,13 @@ export class Daemons {
       env: daemonEnvironment(),
       detached: true,
       stdio: ["ignore", "ignore", "pipe", "ipc"],
-      onError: (text) => (this.lastError = `${id}: ${text.trim()}`),
-      onEnd: (end, isExpected) => {
+      onErrorOutput: (text) => (this.lastError = `${id}: ${text.trim()}`),
+      onExit: (exit, isExpected) => {
         // Exit code 0 or a signal means that someone stopped the node. Any other exit code is the
         // node's own failure.
-        if (!isExpected && (end === 0 || typeof end === "string")) this.#killed.resolve(id);
+        if (!isExpected && (exit === 0 || typeof exit === "string")) {
+          this.#killedFromOutside.resolve(id);
+        }
       },
     });
     daemon.expectNoExit();
@@ -220,14 +222,14 @@ export class Daemons {
 
   /** Sends SIGKILL, and resolves once the process has exited. */
   async kill(id: NodeId): Promise<void> {
-    await this.#daemons.get(id)?.end();
+    await this.#daemons.get(id)?.terminate();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.runningIds.map((id) => this.kill(id)));
     this.#portClaim.release();
-    process.off("exit", this.#discard);
-    this.#discard();
+    process.off("exit", this.#killNodesAndDeleteData);
+    this.#killNodesAndDeleteData();
   }
 
   #directoryOf(id: NodeId): string {

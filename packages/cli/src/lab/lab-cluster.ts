@@ -5,7 +5,7 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { connect } from "../connection/connect.ts";
 import { CommandError } from "../shell/errors.ts";
-import { cutsBetween, type LinkCut, rulesAt } from "../cluster/health/link-cuts.ts";
+import { cutsBetween, type LinkCut, linkFaultsForNode } from "../cluster/health/link-cuts.ts";
 import type { ClusterSetup, Daemons } from "./daemons.ts";
 import type { NodeLogView } from "./log-picture.ts";
 
@@ -27,7 +27,7 @@ const STEP_TIMEOUT_MS = 30_000;
 const POLLING: Polling = { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 40 };
 /** For slow mode, in which elections follow real random timeouts and may take many rounds. */
 const SLOW_POLLING: Polling = { timeoutMs: 180_000, intervalMs: 200 };
-const ENTRIES_FETCHED = 16;
+const LOG_TAIL_ENTRIES = 16;
 
 /**
  * Observes and controls the cluster of a scripted Raft lesson, called a story. The story decides
@@ -39,7 +39,7 @@ export class LabCluster {
   readonly daemons: Daemons;
   readonly #signal: AbortSignal;
   readonly #observed = new Map<NodeId, ObservedNode>();
-  #cuts: readonly LinkCut[] = [];
+  #cutLinks: readonly LinkCut[] = [];
   #delayMs = 0;
   #clients: QuorateClient[] = [];
 
@@ -95,7 +95,7 @@ export class LabCluster {
 
   /** Starts a new cluster, without a leader. */
   async begin(setup: ClusterSetup): Promise<void> {
-    this.#cuts = [];
+    this.#cutLinks = [];
     this.#delayMs = 0;
     // On a very busy machine a node may campaign before its gate is set. If so, start over.
     await this.poll("all nodes start without an election", async () => {
@@ -105,7 +105,7 @@ export class LabCluster {
       await Promise.all(this.daemons.ids.map((id) => this.start(id)));
       await this.refresh();
       return this.nodes.every(
-        ({ currentTerm }) => currentTerm === (setup.prepared?.currentTerm ?? 0),
+        ({ currentTerm }) => currentTerm === (setup.initialState?.currentTerm ?? 0),
       );
     });
   }
@@ -184,17 +184,17 @@ export class LabCluster {
 
   /** Partitions these nodes from all others. With no arguments, heals the partition. */
   cutOff(...side: readonly NodeId[]): Promise<void> {
-    this.#cuts = cutsBetween([side, this.daemons.ids.filter((id) => !side.includes(id))]);
-    return this.delayMessages();
+    this.#cutLinks = cutsBetween([side, this.daemons.ids.filter((id) => !side.includes(id))]);
+    return this.applyLinkFaults();
   }
 
   /** Sends the current link cuts to the running nodes, and delays every other link by `delayMs`. */
-  protected async delayMessages(delayMs: number = this.#delayMs): Promise<void> {
+  protected async applyLinkFaults(delayMs: number = this.#delayMs): Promise<void> {
     const { daemons } = this;
     this.#delayMs = delayMs;
     await Promise.all(
       daemons.runningIds.map((id) => {
-        const cuts = rulesAt(id, this.#cuts);
+        const cuts = linkFaultsForNode(id, this.#cutLinks);
         const delays = daemons.ids
           .filter((peer) => delayMs > 0 && peer !== id && !cuts.some((cut) => cut.peer === peer))
           .map((peer) => ({ peer, direction: "to", dropRate: 0, delayMs }) as const);
@@ -224,11 +224,11 @@ export class LabCluster {
     });
   }
 
-  /** Polls all nodes until `holds` returns true. */
-  until(what: string, holds: () => boolean): Promise<void> {
-    return this.poll(what, async () => {
+  /** Polls all nodes until `condition` returns true. */
+  until(description: string, condition: () => boolean): Promise<void> {
+    return this.poll(description, async () => {
       await Promise.all(this.daemons.runningIds.map((id) => this.#refreshNode(id)));
-      return holds();
+      return condition();
     });
   }
 
@@ -240,13 +240,13 @@ export class LabCluster {
    * Retries until `attempt` returns true, ignoring request errors: a node may be starting or
    * exiting.
    */
-  async poll(what: string, attempt: () => Promise<boolean>): Promise<void> {
+  async poll(description: string, attempt: () => Promise<boolean>): Promise<void> {
     let lastRequestError = "";
     const endMs = performance.now() + this.#polling.timeoutMs;
-    for (let isLast = false; !isLast;) {
+    for (let isLastAttempt = false; !isLastAttempt;) {
       // Always try once more after the deadline, because it may have passed while this process was
       // suspended with Ctrl-Z.
-      isLast = performance.now() >= endMs;
+      isLastAttempt = performance.now() >= endMs;
       this.#signal.throwIfAborted();
       try {
         if (await attempt()) return;
@@ -257,7 +257,7 @@ export class LabCluster {
       await sleep(this.#polling.intervalMs);
     }
     const why = [this.daemons.lastError, lastRequestError].filter((text) => text !== "");
-    throw new CommandError("checkFailed", `timed out waiting until ${what}`, { why });
+    throw new CommandError("checkFailed", `timed out waiting until ${description}`, { why });
   }
 
   async close(): Promise<void> {
@@ -271,7 +271,7 @@ export class LabCluster {
     const status = await this.inspectionClient.status(address);
     const entries = await this.inspectionClient
       .inspect(address)
-      .log(ENTRIES_FETCHED, status.lastLogIndex);
+      .log(LOG_TAIL_ENTRIES, status.lastLogIndex);
     this.#observed.set(id, { ...status, entries });
   }
 }

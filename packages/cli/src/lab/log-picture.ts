@@ -1,5 +1,5 @@
 import type { DescribedEntry, LogIndex, NodeStatus } from "@quorate/wire";
-import { fit, head, widthOf } from "../dash/text/format.ts";
+import { padOrTruncate, prefixThatFits, widthOf } from "../dash/text/format.ts";
 
 /** One node's state at one point in a lab scenario. For a node that is down, its last known state. */
 export interface NodeLogView extends Pick<
@@ -35,9 +35,9 @@ const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
   [/:\*/u, "A * is an internal bookkeeping entry."],
 ];
 
-/** The legend sentences that apply to `picture`. */
-export function legendFor(picture: string): string[] {
-  return LEGEND.filter(([sign]) => sign.test(picture)).map(([, meaning]) => meaning);
+/** The legend sentences that apply to `diagram`. */
+export function legendFor(diagram: string): string[] {
+  return LEGEND.filter(([pattern]) => pattern.test(diagram)).map(([, meaning]) => meaning);
 }
 
 /**
@@ -53,23 +53,23 @@ export function withTermsOnly(nodes: readonly NodeLogView[], lastIndex: LogIndex
   }));
 }
 
-const COLUMNS_MAX = 76;
+const LINE_MAX_COLUMNS = 76;
 const LABEL_MAX_COLUMNS = 8;
 
 /** Draws one row per log, with as many of the newest entries as fit. */
 export function logLines(nodes: readonly NodeLogView[]): string[] {
-  const rowHeadings = aligned(["entry:".padStart(19), ...nodes.map(rowHeading)]);
+  const rowHeadings = padToSameWidth(["entry:".padStart(19), ...nodes.map(rowHeading)]);
   const indexes = new Set(nodes.flatMap(({ entries }) => entries.map(({ index }) => index)));
   let rowCells = rowHeadings.map(() => "");
   for (const index of [...indexes].toSorted((a, b) => b - a)) {
-    const column = aligned([` ${index}`, ...nodes.map((node) => formatCell(node, index))]);
-    if (`${rowHeadings[0]} ${column[0]}${rowCells[0]}`.length > COLUMNS_MAX) break;
-    rowCells = rowCells.map((tail, at) => `${column[at]}${tail}`);
+    const column = padToSameWidth([` ${index}`, ...nodes.map((node) => formatCell(node, index))]);
+    if (`${rowHeadings[0]} ${column[0]}${rowCells[0]}`.length > LINE_MAX_COLUMNS) break;
+    rowCells = rowCells.map((newerCells, at) => `${column[at]}${newerCells}`);
   }
   return rowHeadings.map((heading, at) => {
-    const last = nodes[at - 1]?.entries.at(-1);
-    const endsBeforeShownRange = last !== undefined && rowCells[at]?.trim() === "";
-    return `${heading} ${endsBeforeShownRange ? ` its log ends at entry ${last.index}` : rowCells[at]}`.trimEnd();
+    const lastEntry = nodes[at - 1]?.entries.at(-1);
+    const endsBeforeShownRange = lastEntry !== undefined && rowCells[at]?.trim() === "";
+    return `${heading} ${endsBeforeShownRange ? ` its log ends at entry ${lastEntry.index}` : rowCells[at]}`.trimEnd();
   });
 }
 
@@ -97,11 +97,11 @@ function formatCell({ entries, commitIndex }: NodeLogView, index: number): strin
 function entryLabel({ kind, text }: DescribedEntry): string {
   // A prefilled entry shows only its term, as in the Raft paper's figures.
   if (text.startsWith(PREFILLED_PREFIX)) return "";
-  if (text.startsWith("put ")) return `:${head(text.slice(4), LABEL_MAX_COLUMNS)}`;
+  if (text.startsWith("put ")) return `:${prefixThatFits(text.slice(4), LABEL_MAX_COLUMNS)}`;
   return { noop: ":no-op", joint: ":old+new", members: ":members" }[kind] ?? ":*";
 }
 
-function aligned(cells: readonly string[]): string[] {
+function padToSameWidth(cells: readonly string[]): string[] {
   const width = Math.max(...cells.map(widthOf));
-  return cells.map((cell) => fit(cell, width));
+  return cells.map((cell) => padOrTruncate(cell, width));
 }

@@ -42,7 +42,7 @@ export function formatFurtherReading({ read }: Story): string {
  */
 export class StoryRunner extends LabCluster {
   readonly #narration: NarrationSink;
-  readonly #explained = new Set<string>();
+  readonly #shownLegendSentences = new Set<string>();
 
   constructor(daemons: Daemons, narration: NarrationSink, signal: AbortSignal) {
     super(daemons, signal);
@@ -95,39 +95,39 @@ export class StoryRunner extends LabCluster {
   }
 
   /** Draws `logViews` (default: every log as of the last refresh), then pauses for the reader. */
-  async show(
+  async showLogs(
     logViews: readonly NodeLogView[] = this.logViews,
     kind: "logs" | "simulated" = "logs",
   ): Promise<void> {
     const text = logLines(logViews).join("\n");
     this.#narration.write({ kind, text });
-    this.explain(...legendFor(text));
+    this.addLegend(...legendFor(text));
     await this.#narration.pause();
   }
 
   /** Adds legend sentences, skipping those that this story has already shown. */
-  explain(...sentences: readonly string[]): void {
-    const unexplained = sentences.filter((sentence) => !this.#explained.has(sentence));
-    for (const sentence of unexplained) this.#explained.add(sentence);
+  addLegend(...sentences: readonly string[]): void {
+    const unexplained = sentences.filter((sentence) => !this.#shownLegendSentences.has(sentence));
+    for (const sentence of unexplained) this.#shownLegendSentences.add(sentence);
     if (unexplained.length > 0) {
       this.#narration.write({ kind: "legend", text: unexplained.join(" ") });
     }
   }
 
-  /** Waits until `id` reports an event of this kind whose text contains `part`, and quotes it. */
-  async quote(id: NodeId, kind: NodeEventKind, part = ""): Promise<void> {
+  /** Waits until `id` reports an event of this kind whose text contains `substring`, and quotes it. */
+  async quoteNodeEvent(id: NodeId, kind: NodeEventKind, substring = ""): Promise<void> {
     this.#narration.write({
       kind: "quote",
-      text: `${id} ${await this.untilReported(id, kind, part)}`,
+      text: `${id} ${await this.untilReported(id, kind, substring)}`,
     });
   }
 
-  /** Like {@link quote}, but only returns the event's text. */
-  async untilReported(id: NodeId, kind: NodeEventKind, part: string): Promise<string> {
+  /** Like {@link quoteNodeEvent}, but only returns the event's text. */
+  async untilReported(id: NodeId, kind: NodeEventKind, substring: string): Promise<string> {
     let text = "";
-    await this.poll(`${id} reports ${kind} ${part}`, async () => {
+    await this.poll(`${id} reports ${kind} ${substring}`, async () => {
       const events = await pastEvents(this.inspectionClient, this.daemons.addressOf(id));
-      const event = events.findLast((one) => one.kind === kind && one.text.includes(part));
+      const event = events.findLast((one) => one.kind === kind && one.text.includes(substring));
       text = event?.text ?? "";
       return event !== undefined;
     });

@@ -15,7 +15,7 @@ import type { RunFile } from "./folders/run-file.ts";
  */
 export interface LaunchedNode {
   readonly id: NodeId;
-  readonly run: RunFile;
+  readonly runFile: RunFile;
   readonly adopted: boolean;
 }
 
@@ -26,7 +26,7 @@ const HANDSHAKE_TIMEOUT_MS = 300;
  * started it was killed before writing one. The process is identified by the cluster id and node id
  * in its handshake reply.
  */
-async function findUnrecorded(
+async function findUnrecordedProcess(
   cluster: LocalCluster,
   node: LocalNodeReport,
 ): Promise<RunFile | null> {
@@ -42,14 +42,14 @@ async function findUnrecorded(
   });
   const status = await client.status(node.address).catch(() => null);
   await client.close();
-  const observed = status === null ? null : observeProcess(status.pid);
-  if (status === null || observed === null) return null;
+  const processInfo = status === null ? null : observeProcess(status.pid);
+  if (status === null || processInfo === null) return null;
   // Do not adopt a process that was started in another folder. Matching ids are no proof: this
   // cluster's folder may be an undetected copy of that process's folder.
   if (wasStartedIn(status.pid, dirname(node.dataDirectory)) === false) return null;
   return {
     pid: status.pid,
-    startTime: observed.startTime,
+    startTime: processInfo.startTime,
     bootId: status.bootId,
     address: node.address,
     softwareVersion: status.softwareVersion,
@@ -69,13 +69,13 @@ export async function adoptUnrecorded(
   nodes: readonly LocalNodeReport[],
 ): Promise<LaunchedNode[]> {
   cluster.prepareForChange();
-  const found = await Promise.all(nodes.map((node) => findUnrecorded(cluster, node)));
+  const found = await Promise.all(nodes.map((node) => findUnrecordedProcess(cluster, node)));
   const adopted: LaunchedNode[] = [];
   nodes.forEach(({ id }, offset) => {
-    const run = found[offset] ?? null;
-    if (run === null) return;
-    cluster.adopt(id, run);
-    adopted.push({ id, run, adopted: true });
+    const runFile = found[offset] ?? null;
+    if (runFile === null) return;
+    cluster.recordRunningProcess(id, runFile);
+    adopted.push({ id, runFile, adopted: true });
   });
   return adopted;
 }

@@ -2,7 +2,7 @@ import { join } from "node:path";
 
 import { CommandError } from "../shell/errors.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { portsFrom } from "./processes/ports.ts";
+import { consecutivePorts } from "./processes/ports.ts";
 import { listClusterNames } from "./folders/state-directory.ts";
 import { portsOf } from "./folders/stored-cluster.ts";
 
@@ -47,7 +47,7 @@ export function reservedPorts(stateRoot: string): number[] {
 export function spareBasePort({ stateRoot, file }: LocalCluster, nodeCount: number): number {
   const reserved = reservedPorts(stateRoot);
   const overlaps = (base: number): boolean =>
-    portsFrom(base, nodeCount).some((port) => reserved.includes(port));
+    consecutivePorts(base, nodeCount).some((port) => reserved.includes(port));
   let base = (file.nodes[0]?.port ?? 0) + 100;
   while (overlaps(base)) base += 100;
   return base;

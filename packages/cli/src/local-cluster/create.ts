@@ -8,15 +8,20 @@ import { CommandError } from "../shell/errors.ts";
 import { openAllClusters, reservedPorts, spareBasePort } from "./all-clusters.ts";
 import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
 import { addressOf, writeClusterFile } from "./folders/cluster-file.ts";
-import { originalName, isSameFolder, NEW_LOCATION } from "./folders/cluster-location.ts";
+import { originalName, isSameFolder, NEW_CLUSTER_LOCATION } from "./folders/cluster-location.ts";
 import { handshake } from "./processes/handshake.ts";
 import { DamagedFileError } from "./folders/json-file.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { rejectExistingKey } from "./folders/local-key.ts";
 import { directoryArgument, makeNodesFolder } from "./folders/new-directory.ts";
 import { detectOwnership, nodeFolder } from "./folders/node-folder.ts";
-import { findFreeBasePort, findPortOwner, firstTakenPort, portsFrom } from "./processes/ports.ts";
-import { readDescription } from "./folders/rebuild-description.ts";
+import {
+  findFreeBasePort,
+  findPortOwner,
+  firstTakenPort,
+  consecutivePorts,
+} from "./processes/ports.ts";
+import { readOrRebuildClusterFile } from "./folders/rebuild-description.ts";
 import { planPortOffsets, type RequestedPorts } from "./side-ports.ts";
 import type { PortOffsets } from "./folders/stored-cluster.ts";
 
@@ -43,12 +48,12 @@ const PORT_MAX = 65_535;
 const HANDSHAKE_TIMEOUT_MS = 300;
 
 /** The options of {@link checkPorts}. */
-export interface PortCheck {
+export interface PortCheckOptions {
   readonly stateRoot: string;
   /** The cluster whose ports are being checked, or null if it is being created. */
   readonly existing: LocalCluster | null;
   /** Ports that count as free, because their nodes are about to stop. */
-  readonly freed?: readonly number[];
+  readonly portsBeingFreed?: readonly number[];
   /** The HTTP and etcd ports that a new cluster also needs. */
   readonly httpAndEtcdPorts?: readonly number[];
 }
@@ -87,15 +92,20 @@ async function identifyListener(port: number): Promise<PortListener> {
 async function portConflictRemedies(
   listener: PortListener,
   ports: readonly number[],
-  { stateRoot, existing, httpAndEtcdPorts = [] }: PortCheck,
+  { stateRoot, existing, httpAndEtcdPorts = [] }: PortCheckOptions,
 ): Promise<string[]> {
   const reserved = [...reservedPorts(stateRoot), ...httpAndEtcdPorts];
-  const free = await findFreeBasePort(LOCAL_HOST, ports.length, (ports[0] ?? 0) + 100, reserved);
-  const basePortFlags = free === null ? [] : [`--base-port ${free}`];
+  const freeBasePort = await findFreeBasePort(
+    LOCAL_HOST,
+    ports.length,
+    (ports[0] ?? 0) + 100,
+    reserved,
+  );
+  const basePortFlags = freeBasePort === null ? [] : [`--base-port ${freeBasePort}`];
   if (existing === null) {
     // Suggest only the flag, because a whole command would lack the user's other flags, such as
     // --secure and --from.
-    return [...basePortFlags.map((port) => `repeat this command with ${port}`), "quorate ps -a"];
+    return [...basePortFlags.map((flag) => `repeat this command with ${flag}`), "quorate ps -a"];
   }
   const { clusters } = openAllClusters(stateRoot);
   const conflictingCluster = clusters.find(
@@ -110,19 +120,22 @@ async function portConflictRemedies(
       ? "stop that program, then repeat this command"
       : `quorate down --name ${conflictingCluster.name}   (then repeat this command)`,
     ...basePortFlags.map(
-      (port) =>
-        `quorate up --name ${existing.name}2 ${port}${existing.file.secure === true ? " --secure" : ""}   (a new cluster)`,
+      (flag) =>
+        `quorate up --name ${existing.name}2 ${flag}${existing.file.secure === true ? " --secure" : ""}   (a new cluster)`,
     ),
   ];
 }
 
 /** @throws CommandError `localConflict` if a node's port is in use. Nothing was started. */
-export async function checkPorts(nodes: readonly LocalNode[], check: PortCheck): Promise<void> {
-  const { freed = [] } = check;
+export async function checkPorts(
+  nodes: readonly LocalNode[],
+  check: PortCheckOptions,
+): Promise<void> {
+  const { portsBeingFreed = [] } = check;
   const ports = nodes.map((node) => node.port);
   const taken = await firstTakenPort(
     LOCAL_HOST,
-    ports.filter((port) => !freed.includes(port)),
+    ports.filter((port) => !portsBeingFreed.includes(port)),
   );
   if (taken === null) return;
   const listener = await identifyListener(taken);
@@ -178,10 +191,15 @@ export async function planCluster(
   const clusterFolder = join(stateRoot, name);
   const directory =
     settings.directory === null ? clusterFolder : directoryArgument(settings.directory);
-  const httpAndEtcdPorts = [settings.httpPort, settings.etcd].flatMap((first) =>
-    typeof first === "number" ? portsFrom(first, nodes.length) : [],
+  const httpAndEtcdPorts = [settings.httpPort, settings.etcd].flatMap((firstPort) =>
+    typeof firstPort === "number" ? consecutivePorts(firstPort, nodes.length) : [],
   );
-  await checkPorts(nodes, { stateRoot, existing: null, freed: portsBeingFreed, httpAndEtcdPorts });
+  await checkPorts(nodes, {
+    stateRoot,
+    existing: null,
+    portsBeingFreed: portsBeingFreed,
+    httpAndEtcdPorts,
+  });
   return {
     nodes,
     offsets: await planPortOffsets(nodes, settings, portsBeingFreed),
@@ -227,7 +245,7 @@ export async function createCluster(
     throw error;
   }
   return new LocalCluster(stateRoot, file, {
-    ...NEW_LOCATION,
+    ...NEW_CLUSTER_LOCATION,
     isDataInClusterFolder: directory === clusterFolder,
   });
 }
@@ -237,10 +255,10 @@ export async function createCluster(
  * none, or if they belong to a cluster created under another name.
  */
 function rebuildCluster(stateRoot: string, name: string, directory: string): LocalCluster | null {
-  const stored = readDescription(directory, name);
+  const stored = readOrRebuildClusterFile(directory, name);
   if (stored === null || originalName(stored) !== name) return null;
   const { home: _home, ...file } = stored;
-  const location = { ...NEW_LOCATION, isDataInClusterFolder: false, isRecorded: false };
+  const location = { ...NEW_CLUSTER_LOCATION, isDataInClusterFolder: false, isRecorded: false };
   return new LocalCluster(stateRoot, { ...file, directory }, location);
 }
 
@@ -271,7 +289,7 @@ export function openForUp(
 
 /** @throws CommandError `localConflict` if the cluster conflicts with the requested options. */
 export function checkRequestedSettings(cluster: LocalCluster, settings: RequestedSettings): void {
-  cluster.rejectCopy();
+  cluster.throwIfCopy();
   const directory = settings.directory === null ? null : directoryArgument(settings.directory);
   if (directory !== null && wasMovedTo(cluster, directory)) cluster.recordDirectory(directory);
   const { name, file } = cluster;
@@ -311,12 +329,18 @@ function settingDifferences(
   directory: string | null,
 ): string[] {
   const differences: string[] = [];
-  const first = file.nodes[0];
+  const firstNode = file.nodes[0];
   if (settings.nodeCount !== null && settings.nodeCount !== file.nodes.length) {
     differences.push(`it has ${file.nodes.length} nodes, not ${settings.nodeCount}`);
   }
-  if (first !== undefined && settings.basePort !== null && settings.basePort !== first.port) {
-    differences.push(`its first node is at ${addressOf(first)}, not at port ${settings.basePort}`);
+  if (
+    firstNode !== undefined &&
+    settings.basePort !== null &&
+    settings.basePort !== firstNode.port
+  ) {
+    differences.push(
+      `its first node is at ${addressOf(firstNode)}, not at port ${settings.basePort}`,
+    );
   }
   if (directory !== null && !isSameFolder(directory, file.directory)) {
     differences.push(`its data is in ${file.directory}`);

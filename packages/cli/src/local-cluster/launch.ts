@@ -4,8 +4,8 @@ import { CommandError } from "../shell/errors.ts";
 import { adoptUnrecorded, type LaunchedNode } from "./adoption.ts";
 import { checkPorts } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { UnfinishedStart } from "./processes/readiness.ts";
-import { checkSidePorts } from "./side-ports.ts";
+import { UnfinishedStartError } from "./processes/readiness.ts";
+import { requireSidePortsFree } from "./side-ports.ts";
 import { describeStartingNodes } from "./processes/start-progress.ts";
 
 export type { LaunchedNode };
@@ -45,14 +45,14 @@ export async function launchNodes(
   ids: readonly NodeId[],
   options: LaunchOptions,
 ): Promise<LaunchedNode[]> {
-  const adopted = await adoptUnrecorded(
+  const alreadyRunning = await adoptUnrecorded(
     cluster,
     ids.map((id) => cluster.node(id)),
   );
-  const toStart = ids.filter((id) => !adopted.some((node) => node.id === id));
+  const toStart = ids.filter((id) => !alreadyRunning.some((node) => node.id === id));
   const nodes = cluster.file.nodes.filter((node) => toStart.includes(node.id));
   await checkPorts(nodes, { stateRoot: cluster.stateRoot, existing: cluster });
-  await checkSidePorts(nodes, cluster.file, cluster.name);
+  await requireSidePortsFree(nodes, cluster.file, cluster.name);
   options.signal?.throwIfAborted();
   const { totalMs = null, detachIfSlow = false, signal } = options;
   const cancel = new AbortController();
@@ -66,7 +66,7 @@ export async function launchNodes(
   let failedId: NodeId | undefined;
   const launches = toStart.map(async (id) => ({
     id,
-    run: await cluster.start(id, waitOptions).catch((error: unknown) => {
+    runFile: await cluster.start(id, waitOptions).catch((error: unknown) => {
       if (signal?.aborted !== true) failedId ??= id;
       throw error;
     }),
@@ -74,14 +74,14 @@ export async function launchNodes(
   }));
   if (!mustUpdateClusterFile(cluster, toStart)) options.onSpawned?.();
   try {
-    return [...adopted, ...(await Promise.all(launches))];
+    return [...alreadyRunning, ...(await Promise.all(launches))];
   } catch (error) {
     cancel.abort();
-    const mustRollBack = options.areNodesNew === true && !(error instanceof UnfinishedStart);
-    if (mustRollBack) await rollBack(cluster, toStart, options.rollbackReason);
+    const mustRollBack = options.areNodesNew === true && !(error instanceof UnfinishedStartError);
+    if (mustRollBack) await killLaunchedNodes(cluster, toStart, options.rollbackReason);
     await Promise.allSettled(launches);
     const otherStartedIds = toStart.filter((id) => id !== failedId);
-    throw mustRollBack ? error : withRunningNodes(cluster, otherStartedIds, error);
+    throw mustRollBack ? error : addRunningNodesToError(cluster, otherStartedIds, error);
   }
 }
 
@@ -91,7 +91,7 @@ function mustUpdateClusterFile({ file }: LocalCluster, started: readonly NodeId[
 }
 
 /** Adds to the error which of the other started nodes are still running. */
-export function withRunningNodes(
+export function addRunningNodesToError(
   cluster: LocalCluster,
   started: readonly NodeId[],
   error: unknown,
@@ -115,7 +115,7 @@ export function withRunningNodes(
 }
 
 /** Kills the processes that a launch started. */
-export async function rollBack(
+export async function killLaunchedNodes(
   cluster: LocalCluster,
   ids: readonly NodeId[],
   reason: string,

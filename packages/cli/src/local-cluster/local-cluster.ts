@@ -6,7 +6,11 @@ import { LIMITS, type NodeId, pacedMs } from "@quorate/wire";
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
 import { addressOf, findCluster, writeClusterFile } from "./folders/cluster-file.ts";
-import { type ClusterLocation, copyError, NEW_LOCATION } from "./folders/cluster-location.ts";
+import {
+  type ClusterLocation,
+  copyError,
+  NEW_CLUSTER_LOCATION,
+} from "./folders/cluster-location.ts";
 import { deleteCluster, deleteNode } from "./folders/delete-cluster.ts";
 import { nodeFolder } from "./folders/node-folder.ts";
 import { spawnNode } from "./processes/node-process.ts";
@@ -17,7 +21,7 @@ import {
   signalProcess,
   stateOfProcess,
 } from "../process/process-identity.ts";
-import { awaitReady, type StartWaitOptions } from "./processes/readiness.ts";
+import { waitUntilReady, type StartWaitOptions } from "./processes/readiness.ts";
 import { readRunFile, type RunFile, writeRunFile } from "./folders/run-file.ts";
 import { realPathOf } from "./folders/state-directory.ts";
 import { keyPathOf, type PortOffsets } from "./folders/stored-cluster.ts";
@@ -40,7 +44,11 @@ export class LocalCluster {
   #symlinkName: string | null = null;
   readonly #stateRoot: string;
 
-  constructor(stateRoot: string, file: ClusterFile, location: ClusterLocation = NEW_LOCATION) {
+  constructor(
+    stateRoot: string,
+    file: ClusterFile,
+    location: ClusterLocation = NEW_CLUSTER_LOCATION,
+  ) {
     this.#stateRoot = stateRoot;
     this.#file = file;
     this.#location = location;
@@ -52,11 +60,11 @@ export class LocalCluster {
    * @throws CommandError `failed` if it cannot be read.
    */
   static open(stateRoot: string, name: string): LocalCluster | null {
-    const ownName = canonicalName(stateRoot, name);
-    const found = findCluster(stateRoot, ownName);
+    const realName = canonicalName(stateRoot, name);
+    const found = findCluster(stateRoot, realName);
     if (found === null) return null;
     const cluster = new LocalCluster(stateRoot, found.file, found.location);
-    cluster.#symlinkName = ownName === name ? null : name;
+    cluster.#symlinkName = realName === name ? null : name;
     return cluster;
   }
 
@@ -90,8 +98,8 @@ export class LocalCluster {
    * diverging clusters with the same id.
    */
   prepareForChange(): void {
-    this.rejectCopy();
-    if (!this.#location.isRecorded) this.#write({});
+    this.throwIfCopy();
+    if (!this.#location.isRecorded) this.#updateClusterFile({});
     for (const { id } of this.#file.nodes) this.#restoreRunFile(id);
   }
 
@@ -99,14 +107,14 @@ export class LocalCluster {
   #restoreRunFile(id: NodeId): void {
     const { run, state } = this.node(id);
     if (run === null || state === "down" || readRunFile(this.#directoryOf(id)) !== null) return;
-    this.adopt(id, run);
+    this.recordRunningProcess(id, run);
   }
 
   /**
    * @throws CommandError `localConflict` if this folder is a copy of a cluster's folder. The error
    * names both folders.
    */
-  rejectCopy(): void {
+  throwIfCopy(): void {
     if (this.#location.kind !== "own") throw copyError(this.#stateRoot, this.name, this.#location);
   }
 
@@ -140,7 +148,7 @@ export class LocalCluster {
    * Starts a stopped node with its existing data and port, and waits until it completes a
    * handshake. With `waitOptions.detachIfSlow`, the wait also ends when the node reports a slow
    * start. The node then goes on starting in the background, and the result's `bootId` is null.
-   * @throws UnfinishedStart if the process is running but does not become ready.
+   * @throws UnfinishedStartError if the process is running but does not become ready.
    * @throws CommandError `failed`, with the end of its log, if the process exits.
    */
   async start(id: NodeId, waitOptions: StartWaitOptions): Promise<RunFile> {
@@ -155,18 +163,20 @@ export class LocalCluster {
       keyPath: this.keyPath,
     };
     const starting = { target, exited, getReport: () => this.node(id) };
-    const hello = await awaitReady(starting, waitOptions).finally(ignoreExit);
+    const hello = await waitUntilReady(starting, waitOptions).finally(ignoreExit);
     if (hello === null) return run;
     const readyRun = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
     // Another command may have stopped the node meanwhile. Do not overwrite the exit that it
     // recorded.
     if (readRunFile(directory)?.lastExit === null) writeRunFile(directory, readyRun);
-    if (node.joining) this.#write({ nodes: this.#nodesWith({ ...node, joining: false }) });
+    if (node.joining) {
+      this.#updateClusterFile({ nodes: this.#nodesWith({ ...node, joining: false }) });
+    }
     return readyRun;
   }
 
   /** Records a running process that was started without a `run.json` as the node's process. */
-  adopt(id: NodeId, run: RunFile): void {
+  recordRunningProcess(id: NodeId, run: RunFile): void {
     writeRunFile(this.#directoryOf(id), run);
   }
 
@@ -194,11 +204,11 @@ export class LocalCluster {
   }
 
   /** Sends SIGKILL and waits for the exit. Returns null if the node was not running. */
-  async kill(id: NodeId, reason: string): Promise<ProcessIdentity | null> {
+  async kill(id: NodeId, requestedBy: string): Promise<ProcessIdentity | null> {
     const identity = this.signal(id, "SIGKILL");
     if (identity === null) return null;
     await this.#requireExit(id, identity);
-    this.recordExit(id, identity, `SIGKILL by ${reason}`);
+    this.recordExit(id, identity, `SIGKILL by ${requestedBy}`);
     return identity;
   }
 
@@ -209,19 +219,19 @@ export class LocalCluster {
   async stop(
     id: NodeId,
     graceMs: number | null,
-    reason: string,
+    requestedBy: string,
   ): Promise<"stopped" | "killed" | null> {
     const identity = this.signal(id, "SIGTERM");
     if (identity === null) return null;
     this.signal(id, "SIGCONT");
     const waitMs = graceMs ?? pacedMs(GRACE_DEFAULT_MS, this.file.slow);
     if (await this.waitForExit(identity, waitMs)) {
-      this.recordExit(id, identity, `SIGTERM by ${reason}`);
+      this.recordExit(id, identity, `SIGTERM by ${requestedBy}`);
       return "stopped";
     }
     signalProcess(identity, "SIGKILL");
     await this.#requireExit(id, identity);
-    this.recordExit(id, identity, `SIGKILL by ${reason}, ${waitMs} ms after SIGTERM`);
+    this.recordExit(id, identity, `SIGKILL by ${requestedBy}, ${waitMs} ms after SIGTERM`);
     return "killed";
   }
 
@@ -235,7 +245,7 @@ export class LocalCluster {
 
   /** Records that every node has run once, so none is bootstrapped from an empty folder again. */
   recordBootstrapped(): void {
-    this.#write({ bootstrapped: true });
+    this.#updateClusterFile({ bootstrapped: true });
   }
 
   /**
@@ -243,13 +253,15 @@ export class LocalCluster {
    * each node's next start. The caller must hold the cluster's lock.
    */
   setPortOffsets(offsets: PortOffsets): void {
-    this.#write(offsets);
+    this.#updateClusterFile(offsets);
   }
 
   /** The caller must hold the cluster's lock. @throws CommandError if a node runs with another value. */
   setMaxTxnOps(maxTxnOps: number): void {
     const before = this.file.maxTxnOps ?? LIMITS.transactionOperations.value;
-    if (maxTxnOps !== before) this.#changeSetting({ maxTxnOps }, `with --max-txn-ops ${before}`);
+    if (maxTxnOps !== before) {
+      this.#changeSettingWhileDown({ maxTxnOps }, `with --max-txn-ops ${before}`);
+    }
   }
 
   /**
@@ -258,7 +270,7 @@ export class LocalCluster {
    */
   setSlow(slow: boolean): void {
     if (slow === (this.file.slow ?? false)) return;
-    this.#changeSetting({ slow }, slow ? "at full speed" : "with --slow");
+    this.#changeSettingWhileDown({ slow }, slow ? "at full speed" : "with --slow");
   }
 
   /**
@@ -266,23 +278,27 @@ export class LocalCluster {
    * all nodes to be down. Replacing one does not: each node loads the new module at its next start.
    */
   setApp(app: string): void {
-    if (this.file.app === undefined) this.#changeSetting({ app }, "without --app");
-    else this.#write({ app });
+    if (this.file.app === undefined) this.#changeSettingWhileDown({ app }, "without --app");
+    else this.#updateClusterFile({ app });
   }
 
-  #changeSetting(change: Partial<ClusterFile>, currentSettingText: string): void {
+  #changeSettingWhileDown(change: Partial<ClusterFile>, currentSettingText: string): void {
     if (this.nodes().some(({ state }) => state !== "down")) {
       const message = `cluster "${this.name}" is running ${currentSettingText}`;
       throw new CommandError("localConflict", message, {
         try: [`quorate down --name ${this.name}   (keeps the data; then repeat this command)`],
       });
     }
-    this.#write(change);
+    this.#updateClusterFile(change);
   }
 
   /** Records that the restore has finished, after which the nodes start like any others. */
   recordRestored(): void {
-    this.#write({ bootstrapped: true, restoreFrom: undefined, restorePoint: undefined });
+    this.#updateClusterFile({
+      bootstrapped: true,
+      restoreFrom: undefined,
+      restorePoint: undefined,
+    });
   }
 
   /** Reads `cluster.json` again: after waiting for the lock, another command may have changed it. */
@@ -295,7 +311,7 @@ export class LocalCluster {
 
   /** Adds a node that will join. The caller must hold the cluster's lock. */
   addNode(node: LocalNode): void {
-    this.#write({ nodes: this.#nodesWith(node) });
+    this.#updateClusterFile({ nodes: this.#nodesWith(node) });
   }
 
   /**
@@ -308,11 +324,14 @@ export class LocalCluster {
     options: { readonly wasMember: boolean; readonly purge: boolean },
   ): string[] {
     const removedIds = options.wasMember ? [...this.#file.removedIds, id] : this.#file.removedIds;
-    this.rejectCopy();
+    this.throwIfCopy();
     const kept = options.purge
       ? deleteNode(this.#file, this.#location, id)
       : [join(this.#directoryOf(id), "data")];
-    this.#write({ nodes: this.#file.nodes.filter((node) => node.id !== id), removedIds });
+    this.#updateClusterFile({
+      nodes: this.#file.nodes.filter((node) => node.id !== id),
+      removedIds,
+    });
     return kept;
   }
 
@@ -328,8 +347,8 @@ export class LocalCluster {
     );
   }
 
-  #write(changes: Partial<ClusterFile>): void {
-    this.rejectCopy();
+  #updateClusterFile(changes: Partial<ClusterFile>): void {
+    this.throwIfCopy();
     const file = { ...this.#file, ...changes };
     writeClusterFile(this.#stateRoot, file);
     this.#file = file;
@@ -341,7 +360,7 @@ export class LocalCluster {
    * Records that the cluster's `nodes` folder is now in `directory`. Requires the cluster's lock.
    */
   recordDirectory(directory: string): void {
-    this.#write({ directory });
+    this.#updateClusterFile({ directory });
   }
 
   /**

@@ -63,19 +63,19 @@ export function setAside(cluster: LocalCluster): void {
   const paths = pathsToMove({ clusterFolder: join(stateRoot, name), file, location });
   // Clear the destinations first, so that leftovers from an earlier cluster are not mistaken for
   // this cluster's files.
-  for (const path of paths) renameIfPresent(setAsidePath(path));
+  for (const path of paths) vacatePath(setAsidePath(path));
   for (const path of paths) {
     makePrivateDirectory(dirname(setAsidePath(path)));
-    move(path, setAsidePath(path));
+    moveIfPresent(path, setAsidePath(path));
   }
 }
 
 /** Undoes {@link setAside}. Any cluster that had taken the old one's place must have been deleted. */
 export function undoSetAside(old: SetAsideCluster): void {
   const paths = pathsToMove(old).toReversed();
-  for (const path of paths.filter((one) => exists(setAsidePath(one)))) {
-    renameIfPresent(path);
-    move(setAsidePath(path), path);
+  for (const path of paths.filter((originalPath) => exists(setAsidePath(originalPath)))) {
+    vacatePath(path);
+    moveIfPresent(setAsidePath(path), path);
   }
   for (const path of paths) removeIfEmpty(dirname(setAsidePath(path)));
 }
@@ -87,15 +87,15 @@ export function undoSetAside(old: SetAsideCluster): void {
 export function deleteSetAside(old: SetAsideCluster): string[] {
   const { clusterFolder, file, location } = old;
   const directory = setAsideFolder(old);
-  const real = ownsData(location) ? realPathOf(file.directory) : null;
-  if (real !== null) repairLinks(real, "nodes");
-  const kept = deleteCluster(
+  const realDataDirectory = ownsData(location) ? realPathOf(file.directory) : null;
+  if (realDataDirectory !== null) repairLinks(realDataDirectory, "nodes");
+  const keptPaths = deleteCluster(
     join(clusterFolder, SET_ASIDE_FOLDER),
     { ...file, directory },
     location,
   );
   if (!location.isDataInClusterFolder && ownsData(location)) removeIfEmpty(file.directory);
-  return kept;
+  return keptPaths;
 }
 
 /** The folder that holds the set-aside cluster's nodes. */
@@ -126,9 +126,12 @@ function repairLinks(directory: string, name: string): void {
 
 /** In the order in which they are set aside. */
 function pathsToMove({ clusterFolder, file, location }: SetAsideCluster): string[] {
-  const key = keyPathOf(file);
-  const data = [join(file.directory, "nodes"), ...(key === null ? [] : [key, caPathOf(key)])];
-  return [join(clusterFolder, "cluster.json"), ...(ownsData(location) ? data : [])];
+  const keyPath = keyPathOf(file);
+  const dataPaths = [
+    join(file.directory, "nodes"),
+    ...(keyPath === null ? [] : [keyPath, caPathOf(keyPath)]),
+  ];
+  return [join(clusterFolder, "cluster.json"), ...(ownsData(location) ? dataPaths : [])];
 }
 
 function setAsidePath(path: string): string {
@@ -140,12 +143,12 @@ function exists(path: string): boolean {
 }
 
 /** Frees a path by renaming what is there, so that no file is deleted. */
-function renameIfPresent(path: string): void {
+function vacatePath(path: string): void {
   if (basename(path) === "nodes" && removeIfEmpty(path)) return;
-  move(path, `${path}.left-${Date.now()}`);
+  moveIfPresent(path, `${path}.left-${Date.now()}`);
 }
 
-function move(from: string, to: string): void {
+function moveIfPresent(from: string, to: string): void {
   if (!exists(from)) return;
   withFileErrors(from, "moved", () => {
     renameSync(from, to);

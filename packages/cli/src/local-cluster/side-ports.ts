@@ -11,7 +11,7 @@ import { portsOf, SIDE_PORTS, sidePortOf } from "./folders/stored-cluster.ts";
 
 const ETCD_PORT_DEFAULT = 2_379;
 
-const FLAGS: Readonly<Record<SidePort, string>> = {
+const FLAG_BY_SIDE_PORT: Readonly<Record<SidePort, string>> = {
   httpPortOffset: "--http-listen",
   etcdPortOffset: "--etcd-base-port",
 };
@@ -70,18 +70,26 @@ function requestedOffsets(
 function validateSidePorts(
   nodes: readonly LocalNode[],
   offsets: PortOffsets,
-  side: SidePort,
+  sidePortKey: SidePort,
 ): void {
-  const otherPorts = nodes.flatMap((node) => portsOf({ ...offsets, [side]: undefined }, node));
+  const otherPorts = nodes.flatMap((node) =>
+    portsOf({ ...offsets, [sidePortKey]: undefined }, node),
+  );
   const invalidPort = nodes
-    .flatMap((node) => sidePortOf(offsets, node, side) ?? [])
+    .flatMap((node) => sidePortOf(offsets, node, sidePortKey) ?? [])
     .find((port) => otherPorts.includes(port) || port > PORT_MAX);
   if (invalidPort === undefined) return;
   const why =
     invalidPort > PORT_MAX ? "there is no such port" : "a node needs it for something else";
-  throw new CommandError("usage", `${FLAGS[side]} needs port ${invalidPort}, but ${why}`, {
-    try: [`repeat this command with ${FLAGS[side]} PORT, the first of ${nodes.length} free ports`],
-  });
+  throw new CommandError(
+    "usage",
+    `${FLAG_BY_SIDE_PORT[sidePortKey]} needs port ${invalidPort}, but ${why}`,
+    {
+      try: [
+        `repeat this command with ${FLAG_BY_SIDE_PORT[sidePortKey]} PORT, the first of ${nodes.length} free ports`,
+      ],
+    },
+  );
 }
 
 /**
@@ -90,15 +98,15 @@ function validateSidePorts(
  * @param freedPorts Ports that count as free, because their nodes are about to stop.
  * @throws CommandError `localConflict` if another program has one of the ports.
  */
-export async function checkSidePorts(
+export async function requireSidePortsFree(
   nodes: readonly LocalNode[],
   offsets: PortOffsets,
   name: string | null,
   freedPorts: readonly number[] = [],
 ): Promise<void> {
   const host = nodes[0]?.host ?? "";
-  for (const side of SIDE_PORTS) {
-    const ports = nodes.flatMap((node) => sidePortOf(offsets, node, side) ?? []);
+  for (const sidePortKey of SIDE_PORTS) {
+    const ports = nodes.flatMap((node) => sidePortOf(offsets, node, sidePortKey) ?? []);
     const taken = await firstTakenPort(
       host,
       ports.filter((port) => !freedPorts.includes(port)),
@@ -106,9 +114,9 @@ export async function checkSidePorts(
     if (taken === null) continue;
     const owner = findPortOwner(taken);
     const program = owner === null ? "another program" : `${owner.program} (pid ${owner.pid})`;
-    const free = await findFreeBasePort(host, ports.length, (ports[0] ?? 0) + 100);
-    const suggestedFlag = `${FLAGS[side]} ${free ?? "PORT"}`;
-    const purpose = side === "etcdPortOffset" ? "etcd's API" : "metrics and probes";
+    const freeBasePort = await findFreeBasePort(host, ports.length, (ports[0] ?? 0) + 100);
+    const suggestedFlag = `${FLAG_BY_SIDE_PORT[sidePortKey]} ${freeBasePort ?? "PORT"}`;
+    const purpose = sidePortKey === "etcdPortOffset" ? "etcd's API" : "metrics and probes";
     throw new CommandError("localConflict", `port ${taken} is taken by ${program}`, {
       why: [`a node needs it for ${purpose}`, "nothing was started"],
       try: [
@@ -128,36 +136,44 @@ export async function planPortOffsets(
   freedPorts: readonly number[],
 ): Promise<PortOffsets> {
   const offsets = requestedOffsets(nodes, {}, requested);
-  for (const side of SIDE_PORTS) validateSidePorts(nodes, offsets, side);
-  await checkSidePorts(nodes, offsets, null, freedPorts);
+  for (const sidePortKey of SIDE_PORTS) validateSidePorts(nodes, offsets, sidePortKey);
+  await requireSidePortsFree(nodes, offsets, null, freedPorts);
   return Object.fromEntries(Object.entries(offsets).filter(([, offset]) => offset !== undefined));
 }
 
 /** Sets the ports of an existing cluster. The caller must hold its lock. @throws CommandError */
-export async function updateHttpAndEtcdPorts(
+export async function updateSidePorts(
   cluster: LocalCluster,
   requested: RequestedPorts,
 ): Promise<void> {
   const { file, name } = cluster;
   const offsets = requestedOffsets(file.nodes, file, requested);
-  const moved = SIDE_PORTS.filter((side) => offsets[side] !== file[side]);
-  if (moved[0] === undefined) return;
-  for (const side of moved) validateSidePorts(file.nodes, offsets, side);
+  const changedSidePorts = SIDE_PORTS.filter(
+    (sidePortKey) => offsets[sidePortKey] !== file[sidePortKey],
+  );
+  if (changedSidePorts[0] === undefined) return;
+  for (const sidePortKey of changedSidePorts) validateSidePorts(file.nodes, offsets, sidePortKey);
   if (cluster.nodes().some(({ state }) => state !== "down")) {
-    const how = describeDifference(file, offsets, moved[0]);
-    throw new CommandError("localConflict", `cluster "${name}" is running ${how}`, {
+    const currentSettingText = describeCurrentSetting(file, offsets, changedSidePorts[0]);
+    throw new CommandError("localConflict", `cluster "${name}" is running ${currentSettingText}`, {
       try: [`quorate down --name ${name}   (keeps the data; then repeat this command)`],
     });
   }
-  await checkSidePorts(file.nodes, offsets, name);
+  await requireSidePortsFree(file.nodes, offsets, name);
   cluster.setPortOffsets(offsets);
 }
 
-function describeDifference(current: ClusterFile, after: PortOffsets, side: SidePort): string {
-  if (after[side] === undefined) return "with etcd's API";
-  const isEnablingEtcd = side === "etcdPortOffset" && current[side] === undefined;
+function describeCurrentSetting(
+  current: ClusterFile,
+  after: PortOffsets,
+  sidePortKey: SidePort,
+): string {
+  if (after[sidePortKey] === undefined) return "with etcd's API";
+  const isEnablingEtcd = sidePortKey === "etcdPortOffset" && current[sidePortKey] === undefined;
   if (isEnablingEtcd) return "without etcd's API";
   const { etcd, httpPort } = sidePortsOf(current);
-  const port = side === "etcdPortOffset" ? etcd : httpPort;
-  return port === undefined ? `without this ${FLAGS[side]}` : `with ${FLAGS[side]} ${port}`;
+  const port = sidePortKey === "etcdPortOffset" ? etcd : httpPort;
+  return port === undefined
+    ? `without this ${FLAG_BY_SIDE_PORT[sidePortKey]}`
+    : `with ${FLAG_BY_SIDE_PORT[sidePortKey]} ${port}`;
 }

@@ -55,9 +55,9 @@ export async function* jsonDocumentChunks<Item>(
   fields: Readonly<Record<string, JsonValue>>,
   { name, items, toJson }: LongList<Item>,
 ): AsyncGenerator<string> {
-  const opening = `\n  "${name}": [`;
-  const [head = "", tail = ""] = jsonDocument(kind, fields).split(opening);
-  let chunk = head + opening;
+  const listOpening = `\n  "${name}": [`;
+  const [head = "", tail = ""] = jsonDocument(kind, fields).split(listOpening);
+  let chunk = head + listOpening;
   let isEmpty = true;
   for await (const item of items) {
     chunk += `${isEmpty ? "" : ","}\n${terminalSafeJson(toJson(item), 2)}`.replaceAll(

@@ -32,7 +32,7 @@ interface PrinterOptions {
 }
 
 /** The escape sequences that a {@link Painter} emits. */
-const COLORS = new RegExp(
+const COLOR_SEQUENCE_PATTERN = new RegExp(
   String.raw`(${String.fromCharCode(27)}\[(?:0|${Object.values(TONE_CODES).join("|")})m)`,
   "u",
 );
@@ -42,7 +42,7 @@ const COLORS = new RegExp(
  */
 function terminalSafe(text: string, paint: Painter, escapeControls = visibleLines): string {
   const isColored = paint("dim", "x") !== "x";
-  const parts = isColored ? text.split(COLORS) : [text];
+  const parts = isColored ? text.split(COLOR_SEQUENCE_PATTERN) : [text];
   return parts.map((part, at) => (at % 2 === 1 ? part : escapeControls(part))).join("");
 }
 
@@ -100,8 +100,8 @@ export class Printer {
   /** Like `bytes`, with backpressure: resolves once stdout can accept more. */
   async writeAndDrain(chunk: string | Uint8Array): Promise<void> {
     const { stdout } = this.#options;
-    const isDrained = stdout.write(chunk) !== false;
-    if (isDrained || !(stdout instanceof EventEmitter)) return;
+    const canAcceptMore = stdout.write(chunk) !== false;
+    if (canAcceptMore || !(stdout instanceof EventEmitter)) return;
     // The stream's own error handler decides whether the command goes on.
     await once(stdout, "drain").catch(() => undefined);
   }

@@ -15,7 +15,7 @@ export interface TableColumn {
  * Matches characters that take two terminal columns: emoji, and the Unicode blocks for Chinese,
  * Japanese and Korean.
  */
-const WIDE =
+const DOUBLE_WIDTH_PATTERN =
   /\p{Emoji_Presentation}|\uFE0F|[\u1100-\u115F\u2E80-\uA4CF\uAC00-\uD7A3\uF900-\uFAFF\uFF01-\uFF60\u{20000}-\u{3FFFD}]/u;
 
 /**
@@ -26,7 +26,10 @@ function widthOf(colouredText: string): number {
   const text = stripVTControlCharacters(colouredText);
   if (/^[ -~·–…→★✓✗]*$/u.test(text)) return text.length;
   const characters = [...new Intl.Segmenter().segment(text)];
-  return characters.length + characters.filter(({ segment }) => WIDE.test(segment)).length;
+  return (
+    characters.length +
+    characters.filter(({ segment }) => DOUBLE_WIDTH_PATTERN.test(segment)).length
+  );
 }
 
 function pad(text: string, width: number, column: TableColumn): string {
@@ -35,14 +38,14 @@ function pad(text: string, width: number, column: TableColumn): string {
 }
 
 function columnWidths(table: Table): number[] {
-  return table.columns.map((column, offset) =>
-    Math.max(widthOf(column.heading), ...table.rows.map((row) => widthOf(row[offset] ?? ""))),
+  return table.columns.map((column, columnIndex) =>
+    Math.max(widthOf(column.heading), ...table.rows.map((row) => widthOf(row[columnIndex] ?? ""))),
   );
 }
 
 function padCells(table: Table, widths: readonly number[], cells: readonly string[]): string[] {
-  return table.columns.map((column, offset) =>
-    pad(cells[offset] ?? "", widths[offset] ?? 0, column),
+  return table.columns.map((column, columnIndex) =>
+    pad(cells[columnIndex] ?? "", widths[columnIndex] ?? 0, column),
   );
 }
 
@@ -63,9 +66,9 @@ export function tabSeparated(table: Table): string[] {
 /** For documents and email: ASCII borders. */
 export function boxedTable(table: Table): string[] {
   const widths = columnWidths(table);
-  const rule = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+`;
+  const borderLine = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+`;
   const headings = table.columns.map((column) => column.heading);
   const line = (cells: readonly string[]): string =>
     `| ${padCells(table, widths, cells).join(" | ")} |`;
-  return [rule, line(headings), rule, ...table.rows.map(line), rule];
+  return [borderLine, line(headings), borderLine, ...table.rows.map(line), borderLine];
 }

@@ -52,15 +52,18 @@ export function causalOrder(
   };
   const order: OrderedEvent[] = [];
   for (;;) {
-    const heads = [...remaining.values()].flatMap((events) => events.at(-1) ?? []);
-    heads.sort((one, other) =>
+    const nextEventPerNode = [...remaining.values()].flatMap((events) => events.at(-1) ?? []);
+    nextEventPerNode.sort((one, other) =>
       timeOf(one) === timeOf(other)
         ? tieBreakRank(one, order) - tieBreakRank(other, order)
         : timeOf(one) - timeOf(other),
     );
     // If no event is ready, some receipt has no matching send: its message was duplicated, or was
     // sent before the sender's trace begins.
-    const event = heads.find(isReady) ?? heads.find((one) => wasSent(groups.get(one))) ?? heads[0];
+    const event =
+      nextEventPerNode.find(isReady) ??
+      nextEventPerNode.find((one) => hasMergedSend(groups.get(one))) ??
+      nextEventPerNode[0];
     if (event === undefined) return { order, shifts };
     remaining.get(event.nodeId)?.pop();
     const atMs = Math.max(timeOf(event), order.at(-1)?.atMs ?? -Infinity);
@@ -79,7 +82,7 @@ function tieBreakRank({ nodeId, fact }: TraceEvent, order: readonly OrderedEvent
   return nodeId === order.at(-1)?.event.nodeId && fact.kind !== "receive" ? 0 : 1;
 }
 
-function wasSent(group: MessageGroup | undefined): boolean {
+function hasMergedSend(group: MessageGroup | undefined): boolean {
   return group !== undefined && group.unmergedSends < group.sends.length;
 }
 

@@ -3,7 +3,7 @@ import { TRACE_VERSION } from "@quorate/wire/trace";
 import { parseShallowJson } from "@quorate/wire/text";
 import { DetailedEvents } from "./detailed-events.ts";
 import { RetainedEvents } from "./retained-events.ts";
-import type { NodeRecord, Span, TraceEvent, Traces } from "./trace-event.ts";
+import type { NodeRecord, TraceSpan, TraceEvent, Traces } from "./trace-event.ts";
 import { parseNodeId, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
@@ -25,14 +25,14 @@ const NODES_MAX = 64;
 export class ClusterTraces implements Traces {
   readonly problems: Map<NodeId, string> = new Map();
   readonly #nodes = new Map<NodeId, TracedNode>();
-  readonly #eventsMax: number;
+  readonly #detailedEventsMax: number;
 
   /**
-   * @param eventsMax - how many detailed events to keep per node. Collecting them makes reading
-   * much slower.
+   * @param detailedEventsMax - how many detailed events to keep per node. Collecting them makes
+   * reading much slower.
    */
-  constructor(eventsMax = 0) {
-    this.#eventsMax = eventsMax;
+  constructor(detailedEventsMax = 0) {
+    this.#detailedEventsMax = detailedEventsMax;
   }
 
   get records(): readonly NodeRecord[] {
@@ -68,9 +68,9 @@ export class ClusterTraces implements Traces {
   }
 
   /** Updates the estimates of clock skew, given that the pages so far were all read by `nowMs`. */
-  estimateSkew(nowMs: number, id?: NodeId): void {
+  estimateSkew(nowMs: number, onlyNodeId?: NodeId): void {
     for (const node of this.#nodes.values()) {
-      if (node.nodeId === (id ?? node.nodeId)) node.estimateSkew(nowMs);
+      if (node.nodeId === (onlyNodeId ?? node.nodeId)) node.estimateSkew(nowMs);
     }
   }
 
@@ -80,7 +80,7 @@ export class ClusterTraces implements Traces {
   }
 
   #getOrAddNode(nodeId: NodeId): TracedNode {
-    const node = this.#nodes.get(nodeId) ?? new TracedNode(nodeId, this.#eventsMax);
+    const node = this.#nodes.get(nodeId) ?? new TracedNode(nodeId, this.#detailedEventsMax);
     this.#nodes.delete(nodeId);
     this.#nodes.set(nodeId, node);
     for (const oldest of [...this.#nodes.keys()].slice(0, -NODES_MAX)) {
@@ -93,18 +93,18 @@ export class ClusterTraces implements Traces {
 
 class TracedNode implements NodeRecord {
   readonly nodeId: NodeId;
-  spans: readonly Span[] = [];
-  aheadMs: number | null = null;
+  spans: readonly TraceSpan[] = [];
+  rawSkewMs: number | null = null;
   readonly #retainedEvents = new RetainedEvents();
   readonly #detailedEvents: DetailedEvents | null;
   #reader: TraceReader | null = null;
 
-  constructor(nodeId: NodeId, eventsMax: number) {
+  constructor(nodeId: NodeId, detailedEventsMax: number) {
     this.nodeId = nodeId;
-    this.#detailedEvents = eventsMax === 0 ? null : new DetailedEvents(eventsMax);
+    this.#detailedEvents = detailedEventsMax === 0 ? null : new DetailedEvents(detailedEventsMax);
   }
 
-  get events(): readonly TraceEvent[] {
+  get detailedEvents(): readonly TraceEvent[] {
     return this.#detailedEvents?.events ?? [];
   }
 
@@ -117,13 +117,15 @@ class TracedNode implements NodeRecord {
   }
 
   get skewMs(): number {
-    const aheadMs = this.aheadMs ?? 0;
-    return Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;
+    const rawSkewMs = this.rawSkewMs ?? 0;
+    return Math.abs(rawSkewMs) < SKEW_MIN_MS ? 0 : rawSkewMs;
   }
 
   estimateSkew(nowMs: number): void {
-    const toMs = this.spans.at(-1)?.toMs;
-    if (toMs !== undefined) this.aheadMs = Math.max(this.aheadMs ?? -Infinity, toMs - nowMs);
+    const traceEndMs = this.spans.at(-1)?.toMs;
+    if (traceEndMs !== undefined) {
+      this.rawSkewMs = Math.max(this.rawSkewMs ?? -Infinity, traceEndMs - nowMs);
+    }
   }
 
   /**

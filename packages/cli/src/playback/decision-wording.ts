@@ -28,43 +28,45 @@ export function describeTransition(reason: Transition, context: DecisionContext)
   const { id, view, supporters, peer } = context;
   const { currentTerm: term } = view;
   const nextTerm = term + 1;
-  const lostLeader = (result: string): TermTransition => ({
+  const lostLeaderTransition = (consequenceClause: string): TermTransition => ({
     turn: "lostLeader",
     term: nextTerm,
-    sentence: `${id} loses its connection to the leader ${peer} and cannot reconnect${result}.`,
+    sentence: `${id} loses its connection to the leader ${peer} and cannot reconnect${consequenceClause}.`,
     lost: peer,
   });
-  const preVote = (cause: string): TermTransition => ({
+  const preVoteTransition = (cause: string): TermTransition => ({
     turn: "preVote",
     term: nextTerm,
     sentence: `${cause}, so it ${view.role === "preCandidate" ? "repeats its" : "starts a"} pre-vote for term ${nextTerm}.`,
   });
-  const candidate = (cause: string): TermTransition => ({
+  const candidateTransition = (cause: string): TermTransition => ({
     turn: "candidate",
     term: nextTerm,
     sentence: `${cause}: it becomes a candidate in term ${nextTerm} and votes for itself, which counts once it is on disk.`,
   });
-  const otherTransition = (predicate: string): TermTransition => ({
+  const otherTransition = (verbPhrase: string): TermTransition => ({
     turn: "other",
     term: view.role === "candidate" ? term : nextTerm,
-    sentence: `${id} ${predicate}.`,
+    sentence: `${id} ${verbPhrase}.`,
   });
-  const campaign = context.isPreVoteEnabled ? preVote : candidate;
+  const campaignTransition = context.isPreVoteEnabled ? preVoteTransition : candidateTransition;
   switch (reason) {
     case "leaderDown":
-      return lostLeader("");
+      return lostLeaderTransition("");
     case "timerShortened":
-      return lostLeader(", so it shortens its election timer");
+      return lostLeaderTransition(", so it shortens its election timer");
     case "firstInOrder":
-      return preVote(`${id} is the first of the remaining voters and need not wait for its timer`);
+      return preVoteTransition(
+        `${id} is the first of the remaining voters and need not wait for its timer`,
+      );
     case "timerExpired":
-      return campaign(timeoutClause(context));
+      return campaignTransition(timeoutClause(context));
     case "timerForced":
-      return campaign(`${id} is told to time out now`);
+      return campaignTransition(`${id} is told to time out now`);
     case "preVotesWon":
-      return candidate(`${id} has a majority of pre-votes`);
+      return candidateTransition(`${id} has a majority of pre-votes`);
     case "timeoutNow":
-      return candidate(
+      return candidateTransition(
         `${id} ${context.isPreVoteEnabled ? "skips the pre-vote" : "times out"}, as asked`,
       );
     case "ownVoteDurable":
@@ -95,13 +97,15 @@ export function describeTransition(reason: Transition, context: DecisionContext)
 
 function timeoutClause({ id, view, electionTicks }: DecisionContext): string {
   const { role, leaderId, currentTerm } = view;
-  const short = view.electionTimeoutTicks < electionTicks ? "shortened " : "";
+  const timerAdjective = view.electionTimeoutTicks < electionTicks ? "shortened " : "";
   if (role === "candidate") {
-    return `${id} has no majority in term ${currentTerm} when its ${short}timer expires`;
+    return `${id} has no majority in term ${currentTerm} when its ${timerAdjective}timer expires`;
   }
-  if (role === "preCandidate") return `${id} has too few pre-votes when its ${short}timer expires`;
+  if (role === "preCandidate") {
+    return `${id} has too few pre-votes when its ${timerAdjective}timer expires`;
+  }
   if (leaderId !== null) return `${id} hears nothing from ${leaderId} until its timer expires`;
-  return `${id}'s ${short}election timer expires`;
+  return `${id}'s ${timerAdjective}election timer expires`;
 }
 
 /** Why a node refuses `request`, as a clause. */

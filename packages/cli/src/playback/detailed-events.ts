@@ -12,15 +12,15 @@ export class DetailedEvents {
   events: TraceEvent[] = [];
   readonly #maxEvents: number;
   readonly #lastMessages = new Map<string, Message>();
-  readonly #clientReads = new Set<number>();
+  readonly #pendingClientReadIds = new Set<number>();
   /**
    * How many of the last events were derived by replaying the trace on a Raft core, and have not
    * yet been checked against the outputs that the node recorded.
    */
   #unconfirmedCount = 0;
 
-  constructor(max: number) {
-    this.#maxEvents = max;
+  constructor(maxEvents: number) {
+    this.#maxEvents = maxEvents;
   }
 
   /**
@@ -29,22 +29,22 @@ export class DetailedEvents {
    */
   add(event: TraceEvent, core: RaftCore | null): void {
     const { fact } = event;
-    if (fact.kind === "read") this.#clientReads.add(fact.requestId);
-    if (fact.kind === "readDone" && !this.#clientReads.delete(fact.requestId)) return;
-    const last = this.events.at(-1);
+    if (fact.kind === "read") this.#pendingClientReadIds.add(fact.requestId);
+    if (fact.kind === "readDone" && !this.#pendingClientReadIds.delete(fact.requestId)) return;
+    const previousEvent = this.events.at(-1);
     const isStart = fact.kind === "start";
     if (isStart) this.#lastMessages.clear();
     const detail =
       core === null
         ? undefined
-        : captureDetail(event.nodeId, core, last?.detail, this.#clientReads);
+        : captureDetail(event.nodeId, core, previousEvent?.detail, this.#pendingClientReadIds);
     this.events.push({
       ...event,
       // Keep times monotonic. The time of a Raft tick is only estimated, so it may be later than
       // the recorded time of the next event.
-      atMs: Math.max(event.atMs, last?.atMs ?? 0),
+      atMs: Math.max(event.atMs, previousEvent?.atMs ?? 0),
       detail,
-      detailBefore: isStart ? detail : last?.detail,
+      detailBefore: isStart ? detail : previousEvent?.detail,
       previous: this.#swapLastMessage(event),
     });
     this.#unconfirmedCount = isStart ? 0 : this.#unconfirmedCount + 1;

@@ -16,18 +16,18 @@ import { TraceCoverage } from "./trace-gaps.ts";
  */
 const RESULT_WINDOW_MS = 1000;
 /** A pause of this length, with no message in flight, separates two attempts. */
-const QUIET_MS = 50;
+const ATTEMPT_GAP_MIN_MS = 50;
 /**
  * Without a quorum, election rounds repeat indefinitely, so only this many of the first and the
  * last steps are shown.
  */
-const FIRST_STEPS = 40;
-const LAST_STEPS = 120;
+const FIRST_STEPS_SHOWN = 40;
+const LAST_STEPS_SHOWN = 120;
 
 /** All rounds of voting between one leader and the next. */
 export interface Election {
   /** The last earlier term that is known to have had a leader, or 0. */
-  readonly afterTerm: number;
+  readonly previousLeaderTerm: number;
   /** The term that was won. Infinity while nobody has won. */
   readonly term: number;
   readonly winner: NodeId | null;
@@ -45,7 +45,7 @@ export function findElections({ records }: Traces): Election[] {
   }
   const terms = [...[...leaders.keys()].sort((a, b) => a - b), Infinity];
   return terms.map((term, at) => ({
-    afterTerm: terms[at - 1] ?? 0,
+    previousLeaderTerm: terms[at - 1] ?? 0,
     term,
     winner: leaders.get(term) ?? null,
   }));
@@ -62,22 +62,24 @@ export function electionEpisode(
   cuts: readonly LinkCut[] = [],
 ): Episode | null {
   const isInElection = ({ term }: TraceEvent): boolean =>
-    term > election.afterTerm && term <= election.term;
+    term > election.previousLeaderTerm && term <= election.term;
   const eventsByNode = new Map(
     traces.records.map((one) => [one.nodeId, one.electionEvents.filter(isInElection)]),
   );
   const { order: mergedEvents, shifts } = causalOrder(eventsByNode, traces.records);
-  const order = dropLaterEvents(dropEarlierAttempts(mergedEvents), election);
-  if (!order.some(({ event }) => isCampaign(event))) return null;
-  const coverage = new TraceCoverage(traces, "election", order, shifts);
-  const eventSteps = buildSteps(order, coverage.uninvolvedStates(), (ordered) =>
-    ordered.event.fact.kind === "turn"
-      ? [{ sentence: ordered.event.fact.sentence, message: null }]
+  const orderedEvents = dropEventsAfterElection(dropEarlierAttempts(mergedEvents), election);
+  if (!orderedEvents.some(({ event }) => isCampaign(event))) return null;
+  const coverage = new TraceCoverage(traces, "election", orderedEvents, shifts);
+  const eventSteps = buildSteps(orderedEvents, coverage.uninvolvedStates(), (orderedEvent) =>
+    orderedEvent.event.fact.kind === "turn"
+      ? [{ sentence: orderedEvent.event.fact.sentence, message: null }]
       : messageStep(
-          ordered,
+          orderedEvent,
           coverage,
           (delivery) =>
-            isRedundantSend(delivery, ordered, order, coverage) ? null : electionClause(delivery),
+            isRedundantSend(delivery, orderedEvent, orderedEvents, coverage)
+              ? null
+              : electionClause(delivery),
           cuts,
         ),
   ).map((one) => ({
@@ -86,15 +88,18 @@ export function electionEpisode(
     isImplied: isOwnVotePersisted(one.ordered),
   }));
   const steps = eventSteps.map(({ step }) => step);
-  const reducedSteps = withFoldedPreVotes(order, dropUnansweredSends(eventSteps, coverage));
-  const nodes = involvedNodes(order);
+  const reducedSteps = withFoldedPreVotes(orderedEvents, dropUnansweredSends(eventSteps, coverage));
+  const nodes = involvedNodes(orderedEvents);
   return {
     kind: "election",
-    title: electionTitle(election, order),
-    atMs: order.find(({ event }) => isTransition(event, "won"))?.atMs ?? order[0]?.atMs ?? 0,
+    title: electionTitle(election, orderedEvents),
+    atMs:
+      orderedEvents.find(({ event }) => isTransition(event, "won"))?.atMs ??
+      orderedEvents[0]?.atMs ??
+      0,
     nodes,
     steps: omitMiddleSteps(steps),
-    foldedSteps: omitMiddleSteps(foldSteps(order, reducedSteps, steps[0]?.statesBefore)),
+    foldedSteps: omitMiddleSteps(foldSteps(orderedEvents, reducedSteps, steps[0]?.statesBefore)),
     gaps: coverage.findGaps(nodes),
   };
 }
@@ -112,12 +117,12 @@ function isCampaign({ fact }: TraceEvent): boolean {
  */
 function isRedundantSend(
   { message, receipt, from, to }: Delivery,
-  ordered: OrderedEvent,
-  order: readonly OrderedEvent[],
+  orderedEvent: OrderedEvent,
+  orderedEvents: readonly OrderedEvent[],
   coverage: TraceCoverage,
 ): boolean {
   if (receipt !== null || !message.type.startsWith("AppendEntries")) return false;
-  const isSameKind = (
+  const isSameTypeOnLink = (
     { event }: OrderedEvent,
     nodeId: NodeId,
     kind: string,
@@ -128,26 +133,35 @@ function isRedundantSend(
     event.fact.kind === kind &&
     event.fact.peer === peer &&
     event.fact.message.type === message.type;
-  if (order.find((one) => isSameKind(one, from, "send", to)) !== ordered) return true;
-  const isCovered = coverage.covers(to, ordered.atMs, ordered.atMs);
-  return isCovered && order.some((one) => isSameKind(one, to, "receive", from));
+  if (orderedEvents.find((one) => isSameTypeOnLink(one, from, "send", to)) !== orderedEvent) {
+    return true;
+  }
+  const isReceiverTraced = coverage.covers(to, orderedEvent.atMs, orderedEvent.atMs);
+  return (
+    isReceiverTraced && orderedEvents.some((one) => isSameTypeOnLink(one, to, "receive", from))
+  );
 }
 
 /**
  * Drops the earlier election attempts that failed to depose the old leader. An attempt is kept or
  * dropped as a whole.
  */
-function dropEarlierAttempts(order: readonly OrderedEvent[]): readonly OrderedEvent[] {
-  const lastFailed = order.findLastIndex(({ event }) => event.leaderSurvived === true);
-  if (lastFailed < 0) return order;
+function dropEarlierAttempts(orderedEvents: readonly OrderedEvent[]): readonly OrderedEvent[] {
+  const lastFailureIndex = orderedEvents.findLastIndex(
+    ({ event }) => event.leaderSurvived === true,
+  );
+  if (lastFailureIndex < 0) return orderedEvents;
   const attemptStarts: number[] = [];
   let inFlight = 0;
-  for (const [at, { event, partner, atMs }] of order.entries()) {
-    const isQuiet = inFlight === 0 && atMs - (order[at - 1]?.atMs ?? -Infinity) >= QUIET_MS;
+  for (const [at, { event, partner, atMs }] of orderedEvents.entries()) {
+    const isQuiet =
+      inFlight === 0 && atMs - (orderedEvents[at - 1]?.atMs ?? -Infinity) >= ATTEMPT_GAP_MIN_MS;
     if (isQuiet && startsAttempt(event)) attemptStarts.push(at);
     if (partner !== null) inFlight += event.fact.kind === "send" ? 1 : -1;
   }
-  return order.slice(attemptStarts.find((at) => at > lastFailed) ?? attemptStarts.at(-1));
+  return orderedEvents.slice(
+    attemptStarts.find((at) => at > lastFailureIndex) ?? attemptStarts.at(-1),
+  );
 }
 
 /**
@@ -164,34 +178,39 @@ function startsAttempt(event: TraceEvent): boolean {
   );
 }
 
-function dropLaterEvents(
-  order: readonly OrderedEvent[],
+function dropEventsAfterElection(
+  orderedEvents: readonly OrderedEvent[],
   { term, winner }: Election,
 ): OrderedEvent[] {
   const isWinnerAppend = ({ event }: OrderedEvent): boolean =>
     isMessageEvent(event) &&
     event.fact.message.type === "AppendEntries" &&
     event.fact.message.term === term;
-  const end =
-    order.find(({ event }) => isTransition(event, "committed")) ?? order.find(isWinnerAppend);
-  if (winner === null || end === undefined) return [...order];
+  const electionEnd =
+    orderedEvents.find(({ event }) => isTransition(event, "committed")) ??
+    orderedEvents.find(isWinnerAppend);
+  if (winner === null || electionEnd === undefined) return [...orderedEvents];
   // Once the new leader has committed its first entry, only the followers' first exchanges with it
   // are still relevant.
-  const last = order.findLast(
-    (one) => one === end || (one.atMs <= end.atMs + RESULT_WINDOW_MS && isRelevant(one, term)),
+  const lastRelevant = orderedEvents.findLast(
+    (one) =>
+      one === electionEnd ||
+      (one.atMs <= electionEnd.atMs + RESULT_WINDOW_MS && isInNewTermOrAtLeader(one, term)),
   );
-  const kept = order.slice(0, order.indexOf(last ?? end) + 1);
-  for (const { partner } of order.slice(kept.length)) if (partner !== null) partner.partner = null;
+  const kept = orderedEvents.slice(0, orderedEvents.indexOf(lastRelevant ?? electionEnd) + 1);
+  for (const { partner } of orderedEvents.slice(kept.length)) {
+    if (partner !== null) partner.partner = null;
+  }
   return kept;
 }
 
-function isRelevant({ event }: OrderedEvent, term: number): boolean {
+function isInNewTermOrAtLeader({ event }: OrderedEvent, term: number): boolean {
   return event.after.term === term || event.before.role === "leader";
 }
 
-function electionTitle({ term, winner }: Election, order: readonly OrderedEvent[]): string {
+function electionTitle({ term, winner }: Election, orderedEvents: readonly OrderedEvent[]): string {
   if (winner === null) return "An election without a winner so far";
-  const events = order.map(({ event }) => event);
+  const events = orderedEvents.map(({ event }) => event);
   const requests = events.filter(isMessageEvent).map(({ fact }) => fact.message);
   const isHandOver = requests.some(
     (one) => one.type === "RequestVote" && one.term === term && one.leadershipTransfer,
@@ -206,13 +225,13 @@ function electionTitle({ term, winner }: Election, order: readonly OrderedEvent[
 }
 
 function omitMiddleSteps(steps: readonly Step[]): readonly Step[] {
-  const omitted = steps.slice(FIRST_STEPS, -LAST_STEPS);
+  const omitted = steps.slice(FIRST_STEPS_SHOWN, -LAST_STEPS_SHOWN);
   const last = omitted.at(-1);
   if (last === undefined || omitted.length < 10) return steps;
   const sentence = `The next ${omitted.length} steps of this long election are left out.`;
   return [
-    ...steps.slice(0, FIRST_STEPS),
+    ...steps.slice(0, FIRST_STEPS_SHOWN),
     { ...last, sentence, message: null, messages: [] },
-    ...steps.slice(-LAST_STEPS),
+    ...steps.slice(-LAST_STEPS_SHOWN),
   ];
 }

@@ -31,13 +31,13 @@ export function isOwnVotePersisted({ event }: OrderedEvent): boolean {
   );
 }
 
-export function electionFoldRule(ordered: OrderedEvent): FoldRule | undefined {
-  const { nodeId, fact } = ordered.event;
+export function electionFoldRule(orderedEvent: OrderedEvent): FoldRule | undefined {
+  const { nodeId, fact } = orderedEvent.event;
   if (fact.kind === "turn" && fact.lost !== undefined) {
     const predicate = `lose their connections to the leader ${fact.lost}`;
     return foldByClause(nodeId, (names) => `One after another, ${names} ${predicate}`);
   }
-  const delivery = toDelivery(ordered);
+  const delivery = toDelivery(orderedEvent);
   if (delivery === null) return undefined;
   const { from, to, message } = delivery;
   const { term } = message;
@@ -48,8 +48,8 @@ export function electionFoldRule(ordered: OrderedEvent): FoldRule | undefined {
     );
   }
   if (message.type === "AppendEntries") {
-    const what = `${describeAppend(message)} as the leader of term ${term}`;
-    return broadcastFoldRule(to, (names) => `${from} sends ${names} ${what}`);
+    const appendDescription = `${describeAppend(message)} as the leader of term ${term}`;
+    return broadcastFoldRule(to, (names) => `${from} sends ${names} ${appendDescription}`);
   }
   return replyFoldRule(delivery);
 }
@@ -59,13 +59,13 @@ function replyFoldRule(delivery: Delivery): FoldRule | undefined {
   const { from, to, message, receipt } = delivery;
   if (receipt === null || describeEffect(receipt) !== null) return undefined;
   if (message.type === "AppendEntriesReply" && message.success) {
-    const stored = `have stored the log up to entry ${message.matchIndex}`;
-    return foldByClause(from, (names) => `${names} tell ${to} that they ${stored}`);
+    const storedPhrase = `have stored the log up to entry ${message.matchIndex}`;
+    return foldByClause(from, (names) => `${names} tell ${to} that they ${storedPhrase}`);
   }
   if (message.type !== "RequestVoteReply") return undefined;
   if (!message.voteGranted) {
     const clause = (eventSteps: readonly EventStep[]): string =>
-      joinByPhrase(eventSteps.flatMap(voteRefusal));
+      joinByPhrase(eventSteps.flatMap(voteRefusalPhrases));
     return { kind: `no votes for ${to} in term ${message.term}`, nodeId: from, clause };
   }
   return {
@@ -76,7 +76,7 @@ function replyFoldRule(delivery: Delivery): FoldRule | undefined {
   };
 }
 
-function voteRefusal({ ordered }: EventStep): (readonly [string, VerbPhrase])[] {
+function voteRefusalPhrases({ ordered }: EventStep): (readonly [string, VerbPhrase])[] {
   const delivery = toDelivery(ordered);
   if (delivery?.message.type !== "RequestVoteReply") return [];
   return [

@@ -58,22 +58,22 @@ export function formatNodeNames(eventSteps: readonly EventStep[]): string {
  * election. If it reports a lost leader, that leader is shown as down.
  */
 export function buildSteps(
-  order: readonly OrderedEvent[],
+  orderedEvents: readonly OrderedEvent[],
   uninvolvedStates: ReadonlyMap<NodeId, NodeSnapshot>,
   describe: (ordered: OrderedEvent) => readonly StepContent[],
 ): EventStep[] {
   const states = new Map(uninvolvedStates);
-  for (const { event } of order.toReversed()) states.set(event.nodeId, event.before);
+  for (const { event } of orderedEvents.toReversed()) states.set(event.nodeId, event.before);
   const steps: EventStep[] = [];
-  const down = new Set<NodeId>();
+  const downNodeIds = new Set<NodeId>();
   let startMs: number | undefined;
-  for (const ordered of order) {
+  for (const ordered of orderedEvents) {
     const { nodeId, after, fact } = ordered.event;
     const initialStates = steps.length === 0 ? { statesBefore: new Map(states) } : {};
     states.set(nodeId, after);
-    down.delete(nodeId);
-    if (fact.kind === "receive") down.delete(fact.peer);
-    if (fact.kind === "turn" && fact.lost !== undefined) down.add(fact.lost);
+    downNodeIds.delete(nodeId);
+    if (fact.kind === "receive") downNodeIds.delete(fact.peer);
+    if (fact.kind === "turn" && fact.lost !== undefined) downNodeIds.add(fact.lost);
     for (const { foldRule, ...content } of describe(ordered)) {
       startMs ??= ordered.atMs;
       const offsetMs = Math.round(ordered.atMs - startMs);
@@ -84,7 +84,7 @@ export function buildSteps(
         nodeId,
         offsetMs,
         states: new Map(states),
-        down: [...down],
+        down: [...downNodeIds],
       };
       steps.push({ ordered, step, foldRule });
     }
@@ -93,13 +93,13 @@ export function buildSteps(
 }
 
 /** The members that the nodes knew of, and whoever else took part. */
-export function involvedNodes(order: readonly OrderedEvent[]): NodeId[] {
+export function involvedNodes(orderedEvents: readonly OrderedEvent[]): NodeId[] {
   const nodes = new Set<NodeId>();
-  for (const configuration of new Set(order.map(({ event }) => event.configuration))) {
+  for (const configuration of new Set(orderedEvents.map(({ event }) => event.configuration))) {
     const { voters, votersOutgoing, learners } = configuration;
     for (const id of [...voters, ...votersOutgoing, ...learners]) nodes.add(id);
   }
-  for (const { event } of order) {
+  for (const { event } of orderedEvents) {
     nodes.add(event.nodeId);
     if (isMessageEvent(event)) nodes.add(event.fact.peer);
   }

@@ -5,7 +5,7 @@ import { type Election, electionEpisode, findElections } from "./election-episod
 import type { Unavailability, Episode } from "./episode.ts";
 import type { Traces } from "./trace-event.ts";
 import { buildWriteEpisode } from "./write-episode.ts";
-import { latestWrite } from "./write-events.ts";
+import { pickRecentWrite } from "./write-events.ts";
 import type { NodeId } from "@quorate/wire";
 import type { NodeHealth } from "../cluster/health/node-health.ts";
 import type { NodeLink } from "../dash-state/node-link.ts";
@@ -46,7 +46,7 @@ const CAUSE_BY_SYMPTOM: Partial<
   "no reply": "paused",
 };
 
-const NO_REPORT = { currentTerm: null, lastLogIndex: null, commitIndex: null };
+const UNKNOWN_STATUS = { currentTerm: null, lastLogIndex: null, commitIndex: null };
 
 interface StoredElection {
   readonly election: Election;
@@ -68,15 +68,15 @@ export class EpisodeStore {
 
   /** Oldest first. */
   get elections(): readonly Episode[] {
-    return this.#elections.map(({ episode }) => this.outages.annotate(episode));
+    return this.#elections.map(({ episode }) => this.outages.withUnavailableNodes(episode));
   }
 
   /**
    * Records cut links and node outages, which the nodes' traces do not contain. Call it whenever
    * the cluster's state changes.
    */
-  note(cluster: ClusterState, nowMs: number): void {
-    this.outages.note(cluster, nowMs);
+  observeCluster(cluster: ClusterState, nowMs: number): void {
+    this.outages.observeCluster(cluster, nowMs);
     const { leader, cuts } = cluster.report;
     const term = leader?.term ?? 0;
     if (term <= (this.#cutsByTerm.at(-1)?.term ?? 0)) return;
@@ -94,7 +94,10 @@ export class EpisodeStore {
     const elections = findElections(traces).filter(({ term }) => term > this.#finalizedTerm);
     this.#elections = this.#elections.filter(({ election }) => election.winner !== null);
     for (const found of elections) {
-      const election = { ...found, afterTerm: Math.max(found.afterTerm, this.#finalizedTerm) };
+      const election = {
+        ...found,
+        previousLeaderTerm: Math.max(found.previousLeaderTerm, this.#finalizedTerm),
+      };
       // Skip a campaign without a winner if the cluster has a leader: that is just one node
       // campaigning on its own.
       if (election.winner === null && (leaders.at(-1)?.id ?? null) !== null) continue;
@@ -104,23 +107,24 @@ export class EpisodeStore {
       const atMs = electionStartMs(election, leaders, Math.min(episode.atMs, nowMs));
       // The election cannot have been won later than when the dashboard first saw the new leader,
       // so cap the traced time at that.
-      const seenMs = leaders.find(({ term }) => term === election.term)?.atMs ?? nowMs;
-      const wonAtMs = Math.max(atMs, Math.min(episode.atMs, seenMs));
-      const won = election.winner === null ? {} : { wonAtMs };
-      this.#store({ election, episode: { ...episode, atMs, ...won } });
+      const leaderSeenAtMs = leaders.find(({ term }) => term === election.term)?.atMs ?? nowMs;
+      const wonAtMs = Math.max(atMs, Math.min(episode.atMs, leaderSeenAtMs));
+      const winFields = election.winner === null ? {} : { wonAtMs };
+      this.#store({ election, episode: { ...episode, atMs, ...winFields } });
     }
     this.#finalizedTerm = elections.at(-5)?.term ?? this.#finalizedTerm;
   }
 
   addWrite(traces: Traces, nowMs: number): void {
-    const write = latestWrite(traces.records, Infinity);
+    const write = pickRecentWrite(traces.records, Infinity);
     if (write === null) return;
     const episode = buildWriteEpisode(traces, write);
     if (episode.steps.length === 0) return;
     const last = this.#writes.at(-1);
-    const name = episode.title.split(",")[0];
-    const earlier = last?.title.split(",")[0] === name ? this.#writes.pop() : undefined;
-    this.#writes.push({ ...episode, atMs: earlier?.atMs ?? Math.min(episode.atMs, nowMs) });
+    const titleWithoutOutcome = episode.title.split(",")[0];
+    const earlierVersion =
+      last?.title.split(",")[0] === titleWithoutOutcome ? this.#writes.pop() : undefined;
+    this.#writes.push({ ...episode, atMs: earlierVersion?.atMs ?? Math.min(episode.atMs, nowMs) });
     if (this.#writes.length > WRITES_MAX) {
       // Drop every second write instead of the oldest, so that every part of a long recording keeps
       // some.
@@ -132,7 +136,7 @@ export class EpisodeStore {
     const episodes =
       kind === "election" ? this.#elections.map(({ episode }) => episode) : this.#writes;
     const found = episodes.findLast((episode) => episode.atMs <= atMs);
-    return found === undefined ? null : this.outages.annotate(found);
+    return found === undefined ? null : this.outages.withUnavailableNodes(found);
   }
 
   /**
@@ -144,17 +148,17 @@ export class EpisodeStore {
       ({ election, episode }) => episode.atMs <= atMs || election.term === term,
     );
     if (found === undefined || found.election.term < term) return null;
-    return this.outages.annotate(found.episode);
+    return this.outages.withUnavailableNodes(found.episode);
   }
 
   #store(entry: StoredElection): void {
     const { term } = entry.election;
-    const earlier = this.#elections.find(({ election }) => election.term === term);
+    const earlierVersion = this.#elections.find(({ election }) => election.term === term);
     // An election's episode is rebuilt as traces arrive. Keep the earlier version if it is more
     // complete: nodes may since have been killed, or have overwritten part of their traces.
-    if ((earlier?.episode.steps.length ?? 0) > entry.episode.steps.length + 2) return;
-    if ((earlier?.episode.gaps.length ?? Infinity) < entry.episode.gaps.length) return;
-    this.#elections = [...this.#elections.filter((one) => one !== earlier), entry]
+    if ((earlierVersion?.episode.steps.length ?? 0) > entry.episode.steps.length + 2) return;
+    if ((earlierVersion?.episode.gaps.length ?? Infinity) < entry.episode.gaps.length) return;
+    this.#elections = [...this.#elections.filter((one) => one !== earlierVersion), entry]
       .sort((one, other) => one.election.term - other.election.term)
       .slice(-ELECTIONS_MAX);
   }
@@ -169,10 +173,12 @@ function electionStartMs(
   leaders: readonly LeaderPeriod[],
   tracedMs: number,
 ): number {
-  const previous = leaders.findLastIndex((leader) => leader.id !== null && leader.term < term);
-  const next = leaders[previous + 1];
-  if (next === undefined) return tracedMs;
-  return previous < 0 ? Math.min(tracedMs, next.atMs) : next.atMs;
+  const previousLeaderIndex = leaders.findLastIndex(
+    (leader) => leader.id !== null && leader.term < term,
+  );
+  const nextPeriod = leaders[previousLeaderIndex + 1];
+  if (nextPeriod === undefined) return tracedMs;
+  return previousLeaderIndex < 0 ? Math.min(tracedMs, nextPeriod.atMs) : nextPeriod.atMs;
 }
 
 interface Outage {
@@ -187,10 +193,10 @@ export class Outages {
   #outages: Outage[] = [];
 
   /** Call whenever the cluster's state changes. */
-  note({ report, links, local }: ClusterState, nowMs: number): void {
+  observeCluster({ report, links, local }: ClusterState, nowMs: number): void {
     for (const { id, address, health } of report.nodes) {
       const link = links.get(address);
-      if (link === undefined || (link.verdict === "connecting" && health !== "down")) continue;
+      if (link === undefined || (link.linkState === "connecting" && health !== "down")) continue;
       const killedAtMs = local.find((node) => node.id === id)?.killedAtMs;
       const condition =
         health === "down" && killedAtMs !== undefined ? "killed" : CONDITION_BY_HEALTH[health];
@@ -220,7 +226,7 @@ export class Outages {
       ongoingOutage.toMs = nowMs;
     }
     if (condition === undefined) return;
-    const { currentTerm: term, lastLogIndex: lastIndex, commitIndex } = status ?? NO_REPORT;
+    const { currentTerm: term, lastLogIndex: lastIndex, commitIndex } = status ?? UNKNOWN_STATUS;
     const unavailability = { condition, term, lastIndex, commitIndex };
     const fromMs = ongoingOutage === undefined ? (lostAtMs ?? killedAtMs) : nowMs;
     this.#outages = [
@@ -239,7 +245,7 @@ export class Outages {
   }
 
   /** `episode`, with the nodes that were unavailable at its end. */
-  annotate(episode: Episode): Episode {
+  withUnavailableNodes(episode: Episode): Episode {
     const atMs = episode.wonAtMs ?? episode.atMs;
     const unavailableNodes = new Map<NodeId, Unavailability>();
     for (const { id, fromMs, toMs, unavailability } of this.#outages.toReversed()) {
@@ -257,10 +263,10 @@ export class Outages {
       if (overlaps && (isLostLeader || !tookPart)) unavailableNodes.set(id, unavailability);
     }
     // A user who killed a node needs no warning that its trace is missing.
-    const killed = this.#outages.filter(
+    const killOutages = this.#outages.filter(
       ({ unavailability, toMs }) => unavailability.condition === "killed" && toMs >= episode.atMs,
     );
-    const gaps = episode.gaps.filter(({ nodeId }) => killed.every(({ id }) => id !== nodeId));
+    const gaps = episode.gaps.filter(({ nodeId }) => killOutages.every(({ id }) => id !== nodeId));
     return { ...episode, unavailableNodes, gaps };
   }
 }

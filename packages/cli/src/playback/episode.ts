@@ -34,7 +34,7 @@ export interface Episode {
    * by `foldedSteps`.
    */
   readonly unfolded?: Episode;
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly TraceGapNote[];
   /** The nodes that the dashboard saw to be unavailable at the time. */
   readonly unavailableNodes?: ReadonlyMap<NodeId, Unavailability>;
 }
@@ -52,7 +52,7 @@ export interface Unavailability {
 }
 
 /** A note for the user that a node's trace is missing or incomplete. */
-export interface Gap {
+export interface TraceGapNote {
   readonly nodeId: NodeId;
   readonly text: string;
 }

@@ -16,9 +16,9 @@ import type { TraceCoverage } from "./trace-gaps.ts";
 export function foldEpisode(episode: Episode): Episode {
   const { foldedSteps: steps = [], unavailableNodes } = episode;
   if (steps.length === 0) return episode;
-  const isDead = (id: NodeId): boolean =>
+  const isDown = (id: NodeId): boolean =>
     unavailableNodes?.get(id)?.condition === "down" || steps.at(-1)?.down?.includes(id) === true;
-  const gaps = episode.gaps.filter(({ nodeId }) => !isDead(nodeId));
+  const gaps = episode.gaps.filter(({ nodeId }) => !isDown(nodeId));
   return { ...episode, steps, gaps, unfolded: episode };
 }
 
@@ -47,16 +47,16 @@ interface Group {
 }
 
 /**
- * Groups `eventSteps`, and returns one step per group. `order` has all events, including those
- * without a step.
+ * Groups `eventSteps`, and returns one step per group. `orderedEvents` has all events, including
+ * those without a step.
  */
 export function foldSteps(
-  order: readonly OrderedEvent[],
+  orderedEvents: readonly OrderedEvent[],
   eventSteps: readonly EventStep[],
   statesBefore: Step["states"] = new Map(),
 ): Step[] {
   const states = new Map(statesBefore);
-  return groupSteps(order, eventSteps).map(({ steps, stateChangingSteps }, at) => {
+  return groupSteps(orderedEvents, eventSteps).map(({ steps, stateChangingSteps }, at) => {
     for (const { ordered } of stateChangingSteps) {
       states.set(ordered.event.nodeId, ordered.event.after);
     }
@@ -76,29 +76,32 @@ export function foldSteps(
  * joining would show it before its cause, or reorder its node's state changes. So every node goes
  * through its real states, in their real order.
  */
-function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventStep[]): Group[] {
+function groupSteps(
+  orderedEvents: readonly OrderedEvent[],
+  eventSteps: readonly EventStep[],
+): Group[] {
   const stepsByEvent = Map.groupBy(eventSteps, ({ ordered }) => ordered);
   const groups: Group[] = [];
   /**
    * For each node, the index of the last group in which it took part, and of the last in which its
    * state changed.
    */
-  const positions = new Map<
+  const positionsByNode = new Map<
     NodeId,
     { lastActiveGroup: number; lastChangeGroup: number; state: unknown }
   >();
   const senderGroupByEvent = new Map<OrderedEvent | null, number>();
-  for (const ordered of order) {
+  for (const ordered of orderedEvents) {
     const { nodeId, fact, after, before } = ordered.event;
-    const position = positions.get(nodeId) ?? {
+    const position = positionsByNode.get(nodeId) ?? {
       lastActiveGroup: 0,
       lastChangeGroup: 0,
       state: before,
     };
-    positions.set(nodeId, position);
+    positionsByNode.set(nodeId, position);
     senderGroupByEvent.set(ordered, position.lastActiveGroup);
     for (const eventStep of stepsByEvent.get(ordered) ?? []) {
-      const isChange = fact.kind !== "receive" || !isDeepStrictEqual(position.state, after);
+      const changesState = fact.kind !== "receive" || !isDeepStrictEqual(position.state, after);
       // A message is received after it was sent. If the send is missing from the trace, assume that
       // it happened as late as possible, in the last group.
       const causeGroup =
@@ -107,16 +110,16 @@ function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventSt
           : 0;
       const earliestGroup = Math.max(
         causeGroup,
-        isChange ? position.lastActiveGroup : position.lastChangeGroup,
+        changesState ? position.lastActiveGroup : position.lastChangeGroup,
       );
-      const at =
+      const groupIndex =
         eventStep.isImplied === true
           ? position.lastActiveGroup
           : addToGroup(groups, eventStep, earliestGroup);
-      position.lastActiveGroup = Math.max(position.lastActiveGroup, at);
-      if (!isChange) continue;
-      groups[at]?.stateChangingSteps.push(eventStep);
-      [position.lastChangeGroup, position.state] = [at, after];
+      position.lastActiveGroup = Math.max(position.lastActiveGroup, groupIndex);
+      if (!changesState) continue;
+      groups[groupIndex]?.stateChangingSteps.push(eventStep);
+      [position.lastChangeGroup, position.state] = [groupIndex, after];
     }
   }
   return groups;
@@ -127,14 +130,16 @@ function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventSt
  * group. Returns that group's index.
  */
 function addToGroup(groups: Group[], eventStep: EventStep, earliestGroup: number): number {
-  const at = groups.findLastIndex(
+  const groupIndex = groups.findLastIndex(
     ({ steps }) => steps[0].foldRule?.kind === eventStep.foldRule?.kind,
   );
-  const members: EventStep[] = groups[at]?.steps ?? [];
-  const isRetry = members.some(({ foldRule }) => foldRule?.nodeId === eventStep.foldRule?.nodeId);
-  if (eventStep.foldRule === undefined || isRetry || at < earliestGroup) {
+  const stepsInGroup: EventStep[] = groups[groupIndex]?.steps ?? [];
+  const isRetry = stepsInGroup.some(
+    ({ foldRule }) => foldRule?.nodeId === eventStep.foldRule?.nodeId,
+  );
+  if (eventStep.foldRule === undefined || isRetry || groupIndex < earliestGroup) {
     return groups.push({ steps: [eventStep], stateChangingSteps: [] }) - 1;
   }
-  members.push(eventStep);
-  return at;
+  stepsInGroup.push(eventStep);
+  return groupIndex;
 }

@@ -4,7 +4,7 @@ import { formatList } from "../output/format-list.ts";
 import type { OrderedEvent } from "./causal-order.ts";
 import type { StepMessage } from "./episode.ts";
 import type { StepContent } from "./episode-steps.ts";
-import type { Append, MessageFact, Message, TraceEvent } from "./trace-event.ts";
+import type { AppendEntriesSummary, MessageFact, Message, TraceEvent } from "./trace-event.ts";
 import { messageEndpoints, isMessageEvent } from "./trace-event.ts";
 import type { TraceCoverage } from "./trace-gaps.ts";
 
@@ -38,7 +38,7 @@ export function messageStep(
   ordered: OrderedEvent,
   coverage: TraceCoverage,
   describe: (delivery: Delivery) => string | null,
-  cuts: readonly LinkCut[] = [],
+  cutLinks: readonly LinkCut[] = [],
 ): StepContent[] {
   const { event, partner, atMs } = ordered;
   const delivery = toDelivery(ordered);
@@ -52,14 +52,14 @@ export function messageStep(
   if (receipt !== null) return [{ sentence: `${clause}.`, message: stepMessage }];
   const isLost = coverage.coversArrival(to, atMs);
   let outcomeClause = `; no trace shows whether it arrives`;
-  if (isLost) outcomeClause = `, but ${describeLoss(stepMessage, cuts)}`;
+  if (isLost) outcomeClause = `, but ${describeLoss(stepMessage, cutLinks)}`;
   else if (isPeerDown) outcomeClause = `, although it has lost its connection to ${to}`;
   const verdict = isLost || isPeerDown ? "lost" : stepMessage.verdict;
   return [{ sentence: `${clause}${outcomeClause}.`, message: { ...stepMessage, verdict } }];
 }
 
-function describeLoss({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
-  return cuts.some((cut) => cut.from === from && cut.to === to)
+function describeLoss({ from, to }: LinkCut, cutLinks: readonly LinkCut[]): string {
+  return cutLinks.some((cut) => cut.from === from && cut.to === to)
     ? "that link is reported as cut"
     : `${to}'s trace does not show it arriving in time`;
 }
@@ -90,11 +90,11 @@ export function electionClause(delivery: Delivery): string {
     case "PreVote":
       return `${from} asks ${to} for its pre-vote in term ${message.term}`;
     case "RequestVote": {
-      const asks = `${from} asks ${to} for its vote in term ${message.term}`;
+      const requestClause = `${from} asks ${to} for its vote in term ${message.term}`;
       const reason = receipt?.fact.refusalReason ?? null;
       return reason === null
-        ? `${asks}${effectClause(receipt)}`
-        : `${asks}, and ${to} ignores the request because ${reason}`;
+        ? `${requestClause}${effectClause(receipt)}`
+        : `${requestClause}, and ${to} ignores the request because ${reason}`;
     }
     case "PreVoteReply":
     case "RequestVoteReply":
@@ -110,7 +110,7 @@ export function electionClause(delivery: Delivery): string {
   }
 }
 
-export function describeAppend({ prevLogIndex, lastIndex }: Append): string {
+export function describeAppend({ prevLogIndex, lastIndex }: AppendEntriesSummary): string {
   return lastIndex === prevLogIndex ? "a heartbeat" : entriesText(prevLogIndex + 1, lastIndex);
 }
 
@@ -125,11 +125,11 @@ function appendReplyClause(
   if (reply.success) {
     return `${from} tells ${to} that it has stored the log up to entry ${reply.matchIndex}`;
   }
-  const rejects = `${from} rejects ${to}'s AppendEntries because`;
-  if (reply.conflictIndex === 0) return `${rejects} it is already in term ${reply.term}`;
+  const rejectionPrefix = `${from} rejects ${to}'s AppendEntries because`;
+  if (reply.conflictIndex === 0) return `${rejectionPrefix} it is already in term ${reply.term}`;
   return reply.conflictTerm === null
-    ? `${rejects} its log ends at entry ${reply.conflictIndex - 1}`
-    : `${rejects} its entry ${reply.prevLogIndex} is from another term, ${reply.conflictTerm}`;
+    ? `${rejectionPrefix} its log ends at entry ${reply.conflictIndex - 1}`
+    : `${rejectionPrefix} its entry ${reply.prevLogIndex} is from another term, ${reply.conflictTerm}`;
 }
 
 type VoteReply = PreVoteReply | RequestVoteReply;
@@ -152,23 +152,28 @@ export function joinByPhrase(nodes: readonly (readonly [NodeId, VerbPhrase])[]):
 
 function voteClause(delivery: Delivery, reply: VoteReply): string {
   const { from, to, receipt } = delivery;
-  const what = reply.type === "PreVoteReply" ? "pre-vote" : "vote";
-  if (reply.voteGranted) return `${from} grants its ${what} to ${to}${tallyClause(receipt, reply)}`;
-  const [refuses] = describeRefusal(delivery, reply, ` ${to} its ${what}`);
-  return `${from} ${refuses}${effectClause(receipt)}`;
+  const voteKind = reply.type === "PreVoteReply" ? "pre-vote" : "vote";
+  if (reply.voteGranted) {
+    return `${from} grants its ${voteKind} to ${to}${tallyClause(receipt, reply)}`;
+  }
+  const [refusalPhrase] = describeRefusal(delivery, reply, ` ${to} its ${voteKind}`);
+  return `${from} ${refusalPhrase}${effectClause(receipt)}`;
 }
 
 export function describeRefusal(
   { send }: Delivery,
   reply: VoteReply,
-  refusedWhat: string,
+  textAfterVerb: string,
 ): VerbPhrase {
-  const isAhead = reply.type === "PreVoteReply" && reply.term >= reply.preVoteTerm;
+  const isVoterTermAhead = reply.type === "PreVoteReply" && reply.term >= reply.preVoteTerm;
   const reason =
-    send?.fact.refusalReason ?? (isAhead ? `it is already in term ${reply.term}` : null);
+    send?.fact.refusalReason ?? (isVoterTermAhead ? `it is already in term ${reply.term}` : null);
   return reason === null
-    ? [`refuses${refusedWhat}`, `refuse${refusedWhat}`]
-    : [`refuses${refusedWhat} because ${reason}`, `refuse${refusedWhat}, each because ${reason}`];
+    ? [`refuses${textAfterVerb}`, `refuse${textAfterVerb}`]
+    : [
+        `refuses${textAfterVerb} because ${reason}`,
+        `refuse${textAfterVerb}, each because ${reason}`,
+      ];
 }
 
 /**

@@ -12,7 +12,7 @@ export interface LoggedEntry extends EntryId {
   readonly kind: "command" | "noop" | "members" | "joint" | "new";
 }
 
-export interface LogEnd {
+export interface LogTail {
   /**
    * The latest entries. The array is reused while they do not change, so it can be compared by
    * reference.
@@ -27,7 +27,7 @@ export interface LogEnd {
  * The parts of a node's state that only the dashboard's live view needs, in addition to those in
  * `NodeSnapshot`.
  */
-export interface NodeDetail extends LogEnd {
+export interface NodeDetail extends LogTail {
   readonly leaderId: NodeId | null;
   /**
    * The Raft core's commit index. On a leader it may be ahead of `NodeSnapshot.commitIndex`, which
@@ -55,15 +55,16 @@ export interface ReadRound {
 export function captureDetail(
   nodeId: NodeId,
   core: RaftCore,
-  before: NodeDetail | undefined,
-  clientReads: ReadonlySet<number>,
+  previousDetail: NodeDetail | undefined,
+  clientReadIds: ReadonlySet<number>,
 ): NodeDetail {
   const view = core.view();
   const { leaderId, durableIndex, lastApplied, configuration, configurationIndex, peers } = view;
-  const index = view.snapshotIndex;
+  const snapshotIndex = view.snapshotIndex;
   return {
-    log: captureLogTail(nodeId, core, view.firstLogIndex, before?.log ?? []),
-    snapshot: index === 0 ? null : { index, term: core.termAt(index) ?? 0 },
+    log: captureLogTail(nodeId, core, view.firstLogIndex, previousDetail?.log ?? []),
+    snapshot:
+      snapshotIndex === 0 ? null : { index: snapshotIndex, term: core.termAt(snapshotIndex) ?? 0 },
     lastApplied,
     leaderId,
     commitIndex: view.commitIndex,
@@ -71,16 +72,16 @@ export function captureDetail(
     configuration,
     configurationIndex,
     peers,
-    readRound: view.round > view.confirmedRound ? pendingReadRound(core, clientReads) : null,
+    readRound: view.round > view.confirmedRound ? pendingReadRound(core, clientReadIds) : null,
   };
 }
 
-function pendingReadRound(core: RaftCore, clientReads: ReadonlySet<number>): ReadRound | null {
+function pendingReadRound(core: RaftCore, clientReadIds: ReadonlySet<number>): ReadRound | null {
   const { roundInFlight = null, waitingReads = [], progress = [] } = core.image().leader ?? {};
   if (roundInFlight === null) return null;
   const externalReadIds = (reads: typeof roundInFlight.reads): number[] =>
     reads
-      .filter((one) => one.from !== null || clientReads.has(one.requestId))
+      .filter((one) => one.from !== null || clientReadIds.has(one.requestId))
       .map((one) => one.requestId);
   const [requestIds, nextRoundIds] = [
     externalReadIds(roundInFlight.reads),
@@ -91,21 +92,21 @@ function pendingReadRound(core: RaftCore, clientReads: ReadonlySet<number>): Rea
   if (requestIds.length === 0) {
     return nextRoundIds.length === 0 ? null : { requestIds: nextRoundIds, confirmedBy: [] };
   }
-  const confirmed = progress.filter(({ plain }) => plain.ackedRound >= roundInFlight.round);
-  return { requestIds, confirmedBy: confirmed.map(({ plain }) => plain.id) };
+  const confirmingPeers = progress.filter(({ plain }) => plain.ackedRound >= roundInFlight.round);
+  return { requestIds, confirmedBy: confirmingPeers.map(({ plain }) => plain.id) };
 }
 
 function captureLogTail(
   nodeId: NodeId,
   core: RaftCore,
   firstLogIndex: number,
-  previousLog: LogEnd["log"],
-): LogEnd["log"] {
-  const first = Math.max(firstLogIndex, core.lastLogIndex - ENTRIES_SHOWN + 1);
-  const offset = previousLog[0]?.index ?? 0;
+  previousLog: LogTail["log"],
+): LogTail["log"] {
+  const firstShownIndex = Math.max(firstLogIndex, core.lastLogIndex - ENTRIES_SHOWN + 1);
+  const previousFirstIndex = previousLog[0]?.index ?? 0;
   const log: LoggedEntry[] = [];
-  for (let index = first; index <= core.lastLogIndex; index++) {
-    const [entry, previousEntry] = [core.entryAt(index), previousLog[index - offset]];
+  for (let index = firstShownIndex; index <= core.lastLogIndex; index++) {
+    const [entry, previousEntry] = [core.entryAt(index), previousLog[index - previousFirstIndex]];
     if (entry === null) break;
     const { term } = entry;
     log.push(
@@ -119,13 +120,17 @@ function captureLogTail(
 
 function classifyEntry(
   entry: LogEntry,
-  earlier: LogEnd["log"],
+  earlier: LogTail["log"],
   core: RaftCore,
 ): LoggedEntry["kind"] {
   if (entry.kind !== "configuration") return entry.kind;
   if (decodeConfiguration(entry.data).votersOutgoing.length > 0) return "joint";
-  const last = earlier.findLast(({ kind }) => kind !== "command" && kind !== "noop");
-  if (last !== undefined) return last.kind === "joint" ? "new" : "members";
+  const previousConfigurationEntry = earlier.findLast(
+    ({ kind }) => kind !== "command" && kind !== "noop",
+  );
+  if (previousConfigurationEntry !== undefined) {
+    return previousConfigurationEntry.kind === "joint" ? "new" : "members";
+  }
   const { configuration, configurationIndex } = core.image().plain.snapshot;
   const endsJoint = configurationIndex < entry.index && configuration.votersOutgoing.length > 0;
   return endsJoint ? "new" : "members";

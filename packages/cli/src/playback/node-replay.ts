@@ -48,7 +48,10 @@ export class NodeReplay {
   /** The last state that the recorded effects confirm. */
   #confirmedState: NodeSnapshot;
   #replay: CoreReplay | null;
-  #input: { readonly row: Row; readonly message: RaftMessage | null } = { row: [], message: null };
+  #currentInput: { readonly row: Row; readonly message: RaftMessage | null } = {
+    row: [],
+    message: null,
+  };
   #decisions: Decisions = { transitions: [], refusal: null };
   readonly #onChecked: (stateIfDiverged: NodeSnapshot | null) => void;
 
@@ -80,7 +83,7 @@ export class NodeReplay {
         });
       },
       refuses: (reason, sendsNoReply) => {
-        const { message } = this.#input;
+        const { message } = this.#currentInput;
         if (message?.type !== "PreVote" && message?.type !== "RequestVote") return;
         const clause = refusalClause(reason, this.#decisionContext(core), message);
         this.#decisions.refusal = { clause, sendsNoReply };
@@ -97,7 +100,7 @@ export class NodeReplay {
   step(row: Row, message: RaftMessage | null, effects: readonly Row[]): Decisions {
     const replay = this.#replay;
     if (replay === null) return this.#applyRecordedEffects(effects);
-    this.#input = { row, message };
+    this.#currentInput = { row, message };
     this.#decisions = { transitions: [], refusal: null };
     if (!replayMatches(replay, row, effects)) {
       this.#replay = null;
@@ -142,7 +145,7 @@ export class NodeReplay {
       isPreVoteEnabled,
       view: core.view(),
       supporters,
-      peer: String(this.#input.row[1]),
+      peer: String(this.#currentInput.row[1]),
     };
   }
 
@@ -158,8 +161,8 @@ export class NodeReplay {
     if (state.role === before.role && term === before.term) {
       return { transitions: [], refusal: null };
     }
-    const name = state.role === "preCandidate" ? "pre-candidate" : state.role;
-    const sentence = `${id} is now a ${name} in term ${state.term}.`;
+    const roleName = state.role === "preCandidate" ? "pre-candidate" : state.role;
+    const sentence = `${id} is now a ${roleName} in term ${state.term}.`;
     // Playback groups transitions by election. A pre-vote, or a leader stepping down, leaves the
     // term unchanged, but leads up to the next term's election.
     const belongsToNextTerm =
@@ -180,9 +183,9 @@ export class NodeReplay {
       readonly hardState?: { readonly votedFor: unknown } | null;
     };
     const { votedFor } = hardState ?? this.state;
-    const content = entries.findLast((cell) => typeof cell === "string");
-    if (content !== undefined) {
-      this.configuration = decodeConfiguration(entryOf(0, 0, content).data);
+    const encodedConfiguration = entries.findLast((cell) => typeof cell === "string");
+    if (encodedConfiguration !== undefined) {
+      this.configuration = decodeConfiguration(entryOf(0, 0, encodedConfiguration).data);
     }
     this.state = {
       ...this.state,
@@ -210,12 +213,13 @@ function replayMatches(replay: CoreReplay, input: Row, effects: readonly Row[]):
  * Whether a replayed row equals the recorded one. In rows that carry log entries, text cells are
  * not compared, because releases encode configuration entries differently.
  */
-function rowsMatch(row: Row, other: Row = []): boolean {
-  const hasEntries = row[0] === "store" || row[0] === "apply" || row[3] === "AppendEntries";
+function rowsMatch(replayed: Row, recorded: Row = []): boolean {
+  const hasEntries =
+    replayed[0] === "store" || replayed[0] === "apply" || replayed[3] === "AppendEntries";
   return (
-    row.length === other.length &&
-    row.every(
-      (cell, at) => cell === other[at] || (hasEntries && at > 1 && typeof cell === "string"),
+    replayed.length === recorded.length &&
+    replayed.every(
+      (cell, at) => cell === recorded[at] || (hasEntries && at > 1 && typeof cell === "string"),
     )
   );
 }
@@ -244,14 +248,15 @@ function tallyVotes(core: RaftCore): NodeSnapshot["votes"] {
   const { voters, votersOutgoing } = core.configuration;
   if (votersOutgoing.length === 0) return { from, needed: majorityOf(voters.length) };
   const missingVotes = [voters, votersOutgoing].map(
-    (half) => majorityOf(half.length) - half.filter((id) => from.includes(id)).length,
+    (voterSet) => majorityOf(voterSet.length) - voterSet.filter((id) => from.includes(id)).length,
   );
   const remainingSharedVoters = voters.filter(
     (id) => votersOutgoing.includes(id) && !from.includes(id),
   );
-  const sum = missingVotes.reduce((total, count) => total + count);
+  const totalMissingVotes = missingVotes.reduce((total, count) => total + count);
   return {
     from,
-    needed: from.length + Math.max(0, ...missingVotes, sum - remainingSharedVoters.length),
+    needed:
+      from.length + Math.max(0, ...missingVotes, totalMissingVotes - remainingSharedVoters.length),
   };
 }

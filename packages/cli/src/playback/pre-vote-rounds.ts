@@ -4,9 +4,9 @@ import type { EventStep } from "./episode-steps.ts";
 import { joinByPhrase, toDelivery, type VerbPhrase, describeRefusal } from "./message-wording.ts";
 import { isTransition } from "./trace-event.ts";
 
-interface Round {
+interface PreVoteRound {
   /** The sentence that introduces the round. */
-  readonly opening: string;
+  readonly openingSentence: string;
   readonly term: number;
   /** How many times the pre-candidate has sent its requests. */
   tries: number;
@@ -15,7 +15,7 @@ interface Round {
   /** Each node's reply, worded for the summary, such as "would vote for it". */
   readonly replies: Map<NodeId, VerbPhrase>;
   /** The step that decided the round, or its latest one. */
-  last: EventStep;
+  lastStep: EventStep;
 }
 
 /**
@@ -23,27 +23,27 @@ interface Round {
  * round ends. Replies that arrive after that are omitted.
  */
 export function withFoldedPreVotes(
-  order: readonly OrderedEvent[],
+  orderedEvents: readonly OrderedEvent[],
   eventSteps: readonly EventStep[],
 ): EventStep[] {
   const stepByEvent = new Map(eventSteps.map((eventStep) => [eventStep.ordered, eventStep]));
-  const rounds: Round[] = [];
-  const roundByCandidate = new Map<NodeId, Round>();
-  const roundByEvent = new Map<OrderedEvent | null, Round | undefined>();
-  const startRound = (id: NodeId, opening: string, last: EventStep): Round => {
+  const rounds: PreVoteRound[] = [];
+  const roundByCandidate = new Map<NodeId, PreVoteRound>();
+  const roundByEvent = new Map<OrderedEvent | null, PreVoteRound | undefined>();
+  const startRound = (id: NodeId, openingSentence: string, lastStep: EventStep): PreVoteRound => {
     const round = {
-      opening,
-      term: last.ordered.event.term,
+      openingSentence,
+      term: lastStep.ordered.event.term,
       tries: 1,
       requests: new Map(),
       replies: new Map(),
-      last,
+      lastStep,
     };
     rounds.push(round);
     roundByCandidate.set(id, round);
     return round;
   };
-  for (const ordered of order) {
+  for (const ordered of orderedEvents) {
     const { nodeId, before } = ordered.event;
     const [eventStep, delivery] = [stepByEvent.get(ordered), toDelivery(ordered)];
     roundByEvent.set(ordered, roundByCandidate.get(nodeId));
@@ -51,7 +51,7 @@ export function withFoldedPreVotes(
     if (isTransition(ordered.event, "preVote")) {
       const round = before.role === "preCandidate" ? roundByCandidate.get(nodeId) : undefined;
       if (round === undefined) startRound(nodeId, eventStep.step.sentence, eventStep);
-      else [round.tries, round.last] = [round.tries + 1, eventStep];
+      else [round.tries, round.lastStep] = [round.tries + 1, eventStep];
     } else if (delivery?.message.type === "PreVote") {
       const { from, to, message } = delivery;
       let round = roundByEvent.get(ordered.partner) ?? roundByCandidate.get(from);
@@ -64,15 +64,18 @@ export function withFoldedPreVotes(
     } else if (!addToRound(roundByCandidate, eventStep)) continue;
     stepByEvent.delete(ordered);
   }
-  for (const round of rounds) stepByEvent.set(round.last.ordered, summarizeRound(round));
-  return order.flatMap((ordered) => stepByEvent.get(ordered) ?? []);
+  for (const round of rounds) stepByEvent.set(round.lastStep.ordered, summarizeRound(round));
+  return orderedEvents.flatMap((ordered) => stepByEvent.get(ordered) ?? []);
 }
 
 /**
  * Merges a pre-vote reply, or the end of a campaign, into its round. Returns false if `eventStep`
  * must still be shown as a separate step.
  */
-function addToRound(roundByCandidate: ReadonlyMap<NodeId, Round>, eventStep: EventStep): boolean {
+function addToRound(
+  roundByCandidate: ReadonlyMap<NodeId, PreVoteRound>,
+  eventStep: EventStep,
+): boolean {
   const { nodeId, before, after } = eventStep.ordered.event;
   const delivery = toDelivery(eventStep.ordered);
   const round = roundByCandidate.get(delivery?.to ?? nodeId);
@@ -81,17 +84,17 @@ function addToRound(roundByCandidate: ReadonlyMap<NodeId, Round>, eventStep: Eve
   } else {
     const { from, to, message, receipt } = delivery;
     if (message.type !== "PreVoteReply") return false;
-    const isAwaited =
+    const isReplyAwaited =
       receipt === null
-        ? round?.last.step.nodeId !== to
+        ? round?.lastStep.step.nodeId !== to
         : before.role === "preCandidate" && message.preVoteTerm === before.term + 1;
-    if (round === undefined || !isAwaited) return before.term === after.term;
+    if (round === undefined || !isReplyAwaited) return before.term === after.term;
     round.replies.set(
       from,
       message.voteGranted ? GRANT_PHRASE : describeRefusal(delivery, message, ""),
     );
   }
-  round.last = eventStep;
+  round.lastStep = eventStep;
   return true;
 }
 
@@ -105,12 +108,20 @@ function endsCampaign({ event: { before, after } }: OrderedEvent): boolean {
  */
 const GRANT_PHRASE: VerbPhrase = ["would vote for it", "would vote for it"];
 
-function summarizeRound({ opening, tries, requests, replies, last }: Round): EventStep {
-  const retries = tries === 1 ? "" : ` It asks ${tries} times.`;
-  const answers = replies.size === 0 ? "" : ` ${joinByPhrase([...replies])}.`;
-  const end = endsCampaign(last.ordered) ? ` ${last.step.nodeId} ends its campaign.` : "";
-  const sentence = opening + retries + answers + end;
+function summarizeRound({
+  openingSentence,
+  tries,
+  requests,
+  replies,
+  lastStep,
+}: PreVoteRound): EventStep {
+  const retriesText = tries === 1 ? "" : ` It asks ${tries} times.`;
+  const repliesText = replies.size === 0 ? "" : ` ${joinByPhrase([...replies])}.`;
+  const campaignEndText = endsCampaign(lastStep.ordered)
+    ? ` ${lastStep.step.nodeId} ends its campaign.`
+    : "";
+  const sentence = openingSentence + retriesText + repliesText + campaignEndText;
   const messages = [...requests.values()].flatMap(({ step }) => step.message ?? []);
-  const step = { ...last.step, sentence, message: messages[0] ?? null, messages };
-  return { ordered: last.ordered, step };
+  const step = { ...lastStep.step, sentence, message: messages[0] ?? null, messages };
+  return { ordered: lastStep.ordered, step };
 }

@@ -7,12 +7,12 @@ import { EpisodeStore } from "./episode-store.ts";
  * How often to look in the traces for a new write to replay. The recorder reads every node's trace
  * at the same interval.
  */
-const WRITE_INTERVAL_MS = 250;
+const WRITE_SCAN_INTERVAL_MS = 250;
 /**
  * How long to wait after a change of leader, so that the recorder has read the election from every
  * node's trace.
  */
-const SETTLING_MS = 2000;
+const ELECTION_SCAN_DELAY_MS = 2000;
 
 /**
  * Collects episodes while a recording is read. An episode is an election or a write, as a list of
@@ -22,9 +22,9 @@ export class RecordedEpisodes implements EpisodeSource {
   readonly #traces = new ClusterTraces();
   readonly #store = new EpisodeStore();
   #latestState: ClusterMoment | null = null;
-  #electionsDueMs = Infinity;
-  #writeDueMs = 0;
-  #lastWrites: readonly unknown[] = [];
+  #nextElectionScanAtMs = Infinity;
+  #nextWriteScanAtMs = 0;
+  #lastWriteEvents: readonly unknown[] = [];
   #hasNewLines = false;
 
   /** The recording's elections so far, oldest first; at most the last hundred. */
@@ -43,28 +43,33 @@ export class RecordedEpisodes implements EpisodeSource {
    * Notes the cluster's state after an `input` line of the recording, which holds an update for the
    * dashboard.
    */
-  addClusterState(now: ClusterMoment): void {
-    if (now.cluster.timeline.leaderPeriods !== this.#latestState?.cluster.timeline.leaderPeriods) {
-      this.#electionsDueMs = Math.min(this.#electionsDueMs, now.atMs + SETTLING_MS);
+  addClusterState(state: ClusterMoment): void {
+    if (
+      state.cluster.timeline.leaderPeriods !== this.#latestState?.cluster.timeline.leaderPeriods
+    ) {
+      this.#nextElectionScanAtMs = Math.min(
+        this.#nextElectionScanAtMs,
+        state.atMs + ELECTION_SCAN_DELAY_MS,
+      );
     }
-    this.#latestState = now;
-    this.#store.note(now.cluster, now.atMs);
-    this.#traces.estimateSkew(now.atMs);
-    if (now.atMs >= this.#electionsDueMs) {
-      const { leaderPeriods } = now.cluster.timeline;
-      const isSettled = (leaderPeriods.at(-1)?.atMs ?? 0) + SETTLING_MS <= now.atMs;
-      this.#electionsDueMs = isSettled ? Infinity : now.atMs + SETTLING_MS;
-      this.#store.addElections(this.#traces, leaderPeriods, now.atMs);
+    this.#latestState = state;
+    this.#store.observeCluster(state.cluster, state.atMs);
+    this.#traces.estimateSkew(state.atMs);
+    if (state.atMs >= this.#nextElectionScanAtMs) {
+      const { leaderPeriods } = state.cluster.timeline;
+      const isSettled = (leaderPeriods.at(-1)?.atMs ?? 0) + ELECTION_SCAN_DELAY_MS <= state.atMs;
+      this.#nextElectionScanAtMs = isSettled ? Infinity : state.atMs + ELECTION_SCAN_DELAY_MS;
+      this.#store.addElections(this.#traces, leaderPeriods, state.atMs);
     }
-    if (now.atMs >= this.#writeDueMs) this.#addWrite(now.atMs);
+    if (state.atMs >= this.#nextWriteScanAtMs) this.#addWrite(state.atMs);
   }
 
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     this.#buildPendingEpisodes();
-    return Promise.resolve(this.#store.latest(kind, atMs) ?? this.#whyNone(kind));
+    return Promise.resolve(this.#store.latest(kind, atMs) ?? this.#explainNoEpisode(kind));
   }
 
-  #whyNone(kind: Episode["kind"]): string {
+  #explainNoEpisode(kind: Episode["kind"]): string {
     if (this.#traces.records.length === 0) return "This recording contains no traces.";
     return this.#store.latest(kind, Infinity) === null
       ? `The traces in this recording show no ${kind}.`
@@ -80,10 +85,10 @@ export class RecordedEpisodes implements EpisodeSource {
   }
 
   #addWrite(atMs: number): void {
-    this.#writeDueMs = atMs + WRITE_INTERVAL_MS;
-    const last = this.#traces.records.map(({ writeEvents }) => writeEvents.at(-1));
-    if (last.every((event, at) => event === this.#lastWrites[at])) return;
-    this.#lastWrites = last;
+    this.#nextWriteScanAtMs = atMs + WRITE_SCAN_INTERVAL_MS;
+    const lastWriteEvents = this.#traces.records.map(({ writeEvents }) => writeEvents.at(-1));
+    if (lastWriteEvents.every((event, at) => event === this.#lastWriteEvents[at])) return;
+    this.#lastWriteEvents = lastWriteEvents;
     this.#store.addWrite(this.#traces, atMs);
   }
 }

@@ -18,7 +18,7 @@ export const WRITE_EVENTS_MAX = 4000;
  * A new leader probes each follower's log for a matching entry. This many probes are retained per
  * follower.
  */
-const PROBES_MAX = 3;
+const RETAINED_PROBES_MAX = 3;
 
 /**
  * Keeps those of a node's trace events that are needed to replay an election or a write. The oldest
@@ -33,7 +33,7 @@ export class RetainedEvents {
    */
   readonly #retainedByLink = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
-  readonly #highestIndexes = new Map<NodeId, number>();
+  readonly #highestIndexByPeer = new Map<NodeId, number>();
   #term = 0;
   #finishedElectionTerm = 0;
   #firstEntryStoredTerm = 0;
@@ -89,10 +89,10 @@ export class RetainedEvents {
    * before `beforeMs`, and marks it as a failed attempt to depose that leader.
    */
   markLeaderSurvived(term: number, beforeMs: number): void {
-    const last = this.electionEvents
+    const lastAttemptEvent = this.electionEvents
       .slice(-64)
       .findLast((event) => event.term > term && event.atMs < beforeMs);
-    if (last !== undefined) last.leaderSurvived = true;
+    if (lastAttemptEvent !== undefined) lastAttemptEvent.leaderSurvived = true;
   }
 
   /** The term of the election that a message belongs to; null if it is routine. */
@@ -122,7 +122,7 @@ export class RetainedEvents {
   }
 
   /** Whether a message carries entries, or news of a higher match or commit index. */
-  advancesWrites({ peer, message }: MessageFact, node: NodeReplay): boolean {
+  advancesReplication({ peer, message }: MessageFact, node: NodeReplay): boolean {
     if (message.term !== node.state.term) return false;
     let index: number;
     if (message.type === "AppendEntries") {
@@ -134,8 +134,8 @@ export class RetainedEvents {
       return false;
     }
     const key = `${message.type} ${peer}`;
-    const isHigher = index > (this.#highestIndexes.get(key) ?? 0);
-    if (isHigher) this.#highestIndexes.set(key, index);
+    const isHigher = index > (this.#highestIndexByPeer.get(key) ?? 0);
+    if (isHigher) this.#highestIndexByPeer.set(key, index);
     return (
       isHigher || (message.type === "AppendEntries" && message.lastIndex > message.prevLogIndex)
     );
@@ -165,11 +165,14 @@ export class RetainedEvents {
       if (message.prevLogTerm === message.term) return false;
       const hasNoop = message.lastTerm === message.term;
       return (
-        (hasNoop && this.#tryRetain(`noop ${link}`, message.prevLogIndex, PROBES_MAX)) || isFirst
+        (hasNoop && this.#tryRetain(`noop ${link}`, message.prevLogIndex, RETAINED_PROBES_MAX)) ||
+        isFirst
       );
     }
     if (message.type !== "AppendEntriesReply") return false;
-    if (!message.success) return this.#tryRetain(`no ${link}`, message.prevLogIndex, PROBES_MAX);
+    if (!message.success) {
+      return this.#tryRetain(`no ${link}`, message.prevLogIndex, RETAINED_PROBES_MAX);
+    }
     const { term, matchIndex } = message;
     return (
       term !== this.#firstEntryStoredTerm &&
@@ -179,14 +182,14 @@ export class RetainedEvents {
   }
 
   /**
-   * Whether to retain a message. `kind` names one sort of message on one link. At most `max` such
+   * Whether to retain a message. `category` names one sort of message on one link. At most `max` such
    * messages are retained per term. Each must have a different `variant`, such as its
    * `prevLogIndex`.
    */
-  #tryRetain(kind: string, variant: number, max: number): boolean {
-    const variants = this.#retainedByLink.get(kind) ?? new Set();
+  #tryRetain(category: string, variant: number, max: number): boolean {
+    const variants = this.#retainedByLink.get(category) ?? new Set();
     if (variants.size >= max || variants.has(variant)) return false;
-    this.#retainedByLink.set(kind, variants.add(variant));
+    this.#retainedByLink.set(category, variants.add(variant));
     return true;
   }
 
@@ -194,6 +197,6 @@ export class RetainedEvents {
     if (term === this.#term) return;
     this.#term = term;
     this.#retainedByLink.clear();
-    this.#highestIndexes.clear();
+    this.#highestIndexByPeer.clear();
   }
 }

@@ -3,14 +3,14 @@ import type { NodeSnapshot } from "./episode.ts";
 import type { NodeDetail } from "./node-detail.ts";
 
 /** An AppendEntries without its entries. */
-export interface Append extends Omit<AppendEntries, "entries"> {
+export interface AppendEntriesSummary extends Omit<AppendEntries, "entries"> {
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** The index of its last entry that is a command; null if it carries none. */
   readonly lastCommandIndex: number | null;
 }
 
-export type Message = Exclude<RaftMessage, AppendEntries> | Append;
+export type Message = Exclude<RaftMessage, AppendEntries> | AppendEntriesSummary;
 
 export interface MessageFact {
   readonly kind: "send" | "receive";
@@ -53,8 +53,8 @@ export type Fact =
   | { readonly kind: "readDone"; readonly requestId: number; readonly isConfirmed: boolean }
   | { readonly kind: "persisted"; readonly index: number }
   /**
-   * Entries were applied. On a leader, `storedIndexByVoter` lists each voter with the last index that it is
-   * known to have stored.
+   * Entries were applied. On a leader, `storedIndexByVoter` lists each voter with the last index
+   * that it is known to have stored.
    */
   | {
       readonly kind: "apply";
@@ -76,14 +76,14 @@ export interface TraceEvent<F extends Fact = Fact> {
   readonly configuration: Configuration;
   /**
    * More of the node's state after the event, computed by replaying the trace on a Raft core. Only
-   * the events in {@link NodeRecord.events} have it. It is absent once the replay's outputs differ
-   * from the recorded ones.
+   * the events in {@link NodeRecord.detailedEvents} have it. It is absent once the replay's outputs
+   * differ from the recorded ones.
    */
   readonly detail?: NodeDetail | undefined;
   readonly detailBefore?: NodeDetail | undefined;
   /**
    * The previous message of the same type and term in the same direction on this link. Set only in
-   * a {@link NodeRecord}'s `events`.
+   * a {@link NodeRecord}'s `detailedEvents`.
    */
   readonly previous?: Message | undefined;
   /** This election attempt failed: the old leader was still active an election timeout later. */
@@ -91,10 +91,10 @@ export interface TraceEvent<F extends Fact = Fact> {
 }
 
 /** An unbroken part of a trace. */
-export interface Span {
+export interface TraceSpan {
   readonly fromTerm: number;
   /** Whether the node ran in a slow cluster, which delays every message. */
-  readonly isSlow: boolean;
+  readonly isSlowCluster: boolean;
   fromMs: number | null;
   toTerm: number;
   toMs: number;
@@ -109,8 +109,8 @@ export interface NodeRecord {
    * The node's latest events of every kind, even heartbeats. Empty unless the code that read the
    * trace requested them.
    */
-  readonly events: readonly TraceEvent[];
-  readonly spans: readonly Span[];
+  readonly detailedEvents: readonly TraceEvent[];
+  readonly spans: readonly TraceSpan[];
   /**
    * How far the node's clock is ahead of the clock of the process that read the trace. 0 if the
    * difference is too small to measure reliably.
@@ -120,7 +120,7 @@ export interface NodeRecord {
    * The raw estimate of the clock difference. Unlike {@link skewMs}, it is not replaced by 0 when
    * it is small. Null if there is no estimate.
    */
-  readonly aheadMs: number | null;
+  readonly rawSkewMs: number | null;
 }
 
 /** The traces of a cluster. */
@@ -151,8 +151,8 @@ export function isMessageEvent(event: TraceEvent): event is TraceEvent<MessageFa
   return event.fact.kind === "send" || event.fact.kind === "receive";
 }
 
-export function isTransition({ fact }: TraceEvent, turn: TransitionFact["turn"]): boolean {
-  return fact.kind === "turn" && fact.turn === turn;
+export function isTransition({ fact }: TraceEvent, transition: TransitionFact["turn"]): boolean {
+  return fact.kind === "turn" && fact.turn === transition;
 }
 
 export function messageEndpoints({ nodeId, fact }: TraceEvent<MessageFact>): {

@@ -1,14 +1,14 @@
 import { type NodeId, SLOW } from "@quorate/wire";
 import type { OrderedEvent } from "./causal-order.ts";
-import type { Episode, Gap, NodeSnapshot } from "./episode.ts";
+import type { Episode, TraceGapNote, NodeSnapshot } from "./episode.ts";
 import { WRITE_EVENTS_MAX } from "./retained-events.ts";
-import type { NodeRecord, Span, Traces } from "./trace-event.ts";
+import type { NodeRecord, TraceSpan, Traces } from "./trace-event.ts";
 
 /**
  * An episode is the election or the write that is being replayed. A node's trace still counts as
  * covering the episode if it misses this much at either end.
  */
-const SLACK_MS = 15;
+const COVERAGE_TOLERANCE_MS = 15;
 
 /**
  * A message is drawn as lost if its recipient's trace continues for this long after the send
@@ -19,20 +19,20 @@ const LOST_AFTER_MS = 100;
 /** Works out which nodes' traces cover the time of an episode, and describes the gaps. */
 export class TraceCoverage {
   readonly #traces: Traces;
-  readonly #kind: Episode["kind"];
+  readonly #episodeKind: Episode["kind"];
   readonly #orderedEvents: readonly OrderedEvent[];
   readonly #clockShifts: ReadonlyMap<NodeId, number>;
 
   constructor(
     traces: Traces,
     kind: Episode["kind"],
-    order: readonly OrderedEvent[],
-    shifts: ReadonlyMap<NodeId, number>,
+    orderedEvents: readonly OrderedEvent[],
+    clockShifts: ReadonlyMap<NodeId, number>,
   ) {
     this.#traces = traces;
-    this.#kind = kind;
-    this.#orderedEvents = order;
-    this.#clockShifts = shifts;
+    this.#episodeKind = kind;
+    this.#orderedEvents = orderedEvents;
+    this.#clockShifts = clockShifts;
   }
 
   /**
@@ -48,7 +48,7 @@ export class TraceCoverage {
 
   /** Whether the trace of `id` would show a message that was sent to it at `sentMs`. */
   coversArrival(id: NodeId, sentMs: number): boolean {
-    const delayMs = this.#spansOf(id).at(-1)?.isSlow === true ? SLOW.messageDelayMs : 0;
+    const delayMs = this.#spansOf(id).at(-1)?.isSlowCluster === true ? SLOW.messageDelayMs : 0;
     return this.covers(id, sentMs, sentMs + delayMs + LOST_AFTER_MS);
   }
 
@@ -59,14 +59,14 @@ export class TraceCoverage {
     for (const record of this.#traces.records) {
       const { nodeId } = record;
       if (this.#orderedEvents.some(({ event }) => event.nodeId === nodeId)) continue;
-      if (!this.covers(nodeId, fromMs, toMs + SLACK_MS)) continue;
+      if (!this.covers(nodeId, fromMs, toMs + COVERAGE_TOLERANCE_MS)) continue;
       const state = stateAt(record, fromMs - (this.#clockShifts.get(nodeId) ?? 0));
       if (state !== null) states.set(nodeId, state);
     }
     return states;
   }
 
-  findGaps(nodes: readonly NodeId[]): Gap[] {
+  findGaps(nodes: readonly NodeId[]): TraceGapNote[] {
     const uninvolved = this.uninvolvedStates();
     return nodes.flatMap((nodeId) => {
       const description = uninvolved.has(nodeId) ? null : this.#describeGap(nodeId);
@@ -77,11 +77,13 @@ export class TraceCoverage {
   #describeGap(id: NodeId): string | null {
     const [fromMs = 0, toMs = 0] = [this.#orderedEvents[0]?.atMs, this.#orderedEvents.at(-1)?.atMs];
     const tookPart = this.#orderedEvents.some(({ event }) => event.nodeId === id);
-    if (this.covers(id, fromMs + SLACK_MS, toMs - SLACK_MS)) {
+    if (this.covers(id, fromMs + COVERAGE_TOLERANCE_MS, toMs - COVERAGE_TOLERANCE_MS)) {
       if (tookPart) return null;
-      if (this.covers(id, fromMs, toMs + SLACK_MS)) return `shows nothing of this ${this.#kind}`;
+      if (this.covers(id, fromMs, toMs + COVERAGE_TOLERANCE_MS)) {
+        return `shows nothing of this ${this.#episodeKind}`;
+      }
     }
-    return tookPart && this.#coversOnReaderClock(id)
+    return tookPart && this.#coversWithReadTimeSkew(id)
       ? null
       : this.#describeMissingTrace(id, tookPart, toMs);
   }
@@ -91,33 +93,36 @@ export class TraceCoverage {
    * which the traces were read. This is a fallback for {@link covers}, which estimates skew from
    * message times. That estimate can be far off if messages went in only one direction.
    */
-  #coversOnReaderClock(id: NodeId): boolean {
+  #coversWithReadTimeSkew(id: NodeId): boolean {
     const skewByNode = new Map(
-      this.#traces.records.map(({ nodeId, aheadMs }) => [nodeId, aheadMs]),
+      this.#traces.records.map(({ nodeId, rawSkewMs }) => [nodeId, rawSkewMs]),
     );
     const ownSkewMs = skewByNode.get(id) ?? 0;
     const times = this.#orderedEvents.map(
       ({ event }) => event.atMs - (skewByNode.get(event.nodeId) ?? 0) + ownSkewMs,
     );
     return this.#spansOf(id).some(({ fromMs, toMs }) =>
-      times.every((atMs) => (fromMs ?? 0) <= atMs + SLACK_MS && toMs >= atMs - SLACK_MS),
+      times.every(
+        (atMs) =>
+          (fromMs ?? 0) <= atMs + COVERAGE_TOLERANCE_MS && toMs >= atMs - COVERAGE_TOLERANCE_MS,
+      ),
     );
   }
 
   #describeMissingTrace(id: NodeId, tookPart: boolean, toMs: number): string {
-    const episode = `this ${this.#kind}`;
+    const episode = `this ${this.#episodeKind}`;
     const problem = this.#traces.problems.get(id);
-    const because = problem === undefined ? "" : `: ${problem}`;
+    const reasonSuffix = problem === undefined ? "" : `: ${problem}`;
     const spans = this.#spansOf(id);
-    if (tookPart) return `covers only a part of ${episode}${because}`;
-    if (problem !== undefined || spans.length === 0) return `is missing${because}`;
+    if (tookPart) return `covers only a part of ${episode}${reasonSuffix}`;
+    if (problem !== undefined || spans.length === 0) return `is missing${reasonSuffix}`;
     const lastMs = (spans.at(-1)?.toMs ?? 0) + (this.#clockShifts.get(id) ?? 0);
-    return lastMs < toMs + SLACK_MS
+    return lastMs < toMs + COVERAGE_TOLERANCE_MS
       ? `is missing: it ends before ${episode}`
       : `is missing for ${episode}: the node was not running, or has overwritten that part`;
   }
 
-  #spansOf(id: NodeId): readonly Span[] {
+  #spansOf(id: NodeId): readonly TraceSpan[] {
     return this.#traces.records.find(({ nodeId }) => nodeId === id)?.spans ?? [];
   }
 }
@@ -130,15 +135,23 @@ function stateAt(
   { electionEvents, writeEvents, spans }: NodeRecord,
   atMs: number,
 ): NodeSnapshot | null {
-  const [electionEvent, write] = [electionEvents, writeEvents].map((events) =>
+  const [electionEvent, writeEvent] = [electionEvents, writeEvents].map((events) =>
     events.findLast((one) => one.atMs <= atMs),
   );
-  if (write === undefined && writeEvents.length >= WRITE_EVENTS_MAX) return null;
-  const last =
-    (write?.atMs ?? -Infinity) > (electionEvent?.atMs ?? -Infinity) ? write : electionEvent;
-  const sinceMs = spans.findLast(({ fromMs }) => (fromMs ?? 0) <= atMs)?.fromMs ?? 0;
+  if (writeEvent === undefined && writeEvents.length >= WRITE_EVENTS_MAX) return null;
+  const lastEvent =
+    (writeEvent?.atMs ?? -Infinity) > (electionEvent?.atMs ?? -Infinity)
+      ? writeEvent
+      : electionEvent;
+  const spanStartMs = spans.findLast(({ fromMs }) => (fromMs ?? 0) <= atMs)?.fromMs ?? 0;
   // A pre-candidate's state may be stale: a heartbeat makes it a follower again, and no event
   // records that.
-  if (last === undefined || last.atMs < sinceMs || last.after.role === "preCandidate") return null;
-  return last.after;
+  if (
+    lastEvent === undefined ||
+    lastEvent.atMs < spanStartMs ||
+    lastEvent.after.role === "preCandidate"
+  ) {
+    return null;
+  }
+  return lastEvent.after;
 }

@@ -15,7 +15,7 @@ export interface TraceLine {
  * A checkpoint is a node's saved Raft state. It may have at most this many log entries, because a
  * replay holds every entry in memory. No real node reports more.
  */
-const ENTRIES_MAX = 1_000_000;
+const CHECKPOINT_ENTRIES_MAX = 1_000_000;
 
 const ROLES: readonly Role[] = ["follower", "preCandidate", "candidate", "leader"];
 
@@ -46,15 +46,15 @@ export function parseRole(value: unknown): Role {
  */
 export function validateCheckpoint({ terms, image }: SavedCheckpoint): void {
   const { votedFor, leaderId } = image.plain;
-  const [base, inLog] = image.configurations;
-  const members = [base, ...inLog].flatMap(({ configuration }) => [
+  const [baseConfiguration, configurationsInLog] = image.configurations;
+  const members = [baseConfiguration, ...configurationsInLog].flatMap(({ configuration }) => [
     ...allVoters(configuration),
     ...configuration.learners,
   ]);
   for (const id of [votedFor, leaderId]) if (id !== null) parseNodeId(id);
   for (const id of members) parseNodeId(id);
   for (const { term } of [image.beforeFirst, ...terms]) parseUint(term);
-  if (terms.reduce((sum, { count }) => sum + parseUint(count), 0) > ENTRIES_MAX) {
+  if (terms.reduce((sum, { count }) => sum + parseUint(count), 0) > CHECKPOINT_ENTRIES_MAX) {
     throw new Error("the log is too long");
   }
 }
@@ -63,7 +63,7 @@ export function validateCheckpoint({ terms, image }: SavedCheckpoint): void {
  * Parses the message of a `send` or `receive` row, and validates it as if it had arrived over the
  * network.
  */
-export function checkedMessage(cells: Row): RaftMessage {
+export function parseAndValidateMessage(cells: Row): RaftMessage {
   const message = messageOf(cells);
   // AppendEntries and their replies make up almost all of a busy trace. For speed, they are checked
   // by hand instead of being encoded and decoded.

@@ -16,17 +16,17 @@ import type { RetainedEvents } from "./retained-events.ts";
 import {
   type MessageFact,
   type Fact,
-  type Span,
+  type TraceSpan,
   type TraceEvent,
   withoutEntries,
 } from "./trace-event.ts";
-import { checkedMessage, parseNodeId, parseTimestamp, parseUint } from "./trace-page.ts";
+import { parseAndValidateMessage, parseNodeId, parseTimestamp, parseUint } from "./trace-page.ts";
 
 /**
- * Limits the length of `#refusals` and `#deferredSends`. Both can grow while the traced node's
- * messages wait for a stalled disk.
+ * Limits the length of `#pendingVoteRefusals` and `#deferredSends`. Both can grow while the traced
+ * node's messages wait for a stalled disk.
  */
-const WAITING_MAX = 256;
+const PENDING_MESSAGES_MAX = 256;
 
 const DEFAULT_TICK_MS = 10;
 
@@ -35,14 +35,14 @@ const DEFAULT_TICK_MS = 10;
  * list of rows: each input to the Raft core is followed by its effects, such as sent messages.
  */
 export class TraceReader {
-  readonly span: Span;
+  readonly span: TraceSpan;
   readonly #node: NodeReplay;
   readonly #retainedEvents: RetainedEvents;
   readonly #detailedEvents: DetailedEvents | null;
   readonly #clock = new TraceClock();
   readonly #downPeers = new Set<NodeId>();
   /** The reasons for refused votes, kept until the trace shows the reply being sent. */
-  #refusals: { readonly key: string; readonly clause: string }[] = [];
+  #pendingVoteRefusals: { readonly key: string; readonly clause: string }[] = [];
   /** Messages that are sent only once the disk write that they depend on is durable. */
   #deferredSends: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
   #durableSequence: number;
@@ -67,12 +67,12 @@ export class TraceReader {
     const node = new NodeReplay(nodeId, checkpoint, (stateIfDiverged) => {
       events.confirmOrRevert(stateIfDiverged);
       detailed?.confirmOrRevert(stateIfDiverged);
-      if (stateIfDiverged !== null) this.#refusals = [];
+      if (stateIfDiverged !== null) this.#pendingVoteRefusals = [];
     });
     const { role, term, commitIndex, lastIndex } = node.state;
     const { nextSequence, inFlight } = checkpoint.image.persistence;
-    const isSlow = !node.isPreVoteEnabled;
-    this.span = { isSlow, fromTerm: term, toTerm: term, fromMs: null, toMs: 0 };
+    const isSlowCluster = !node.isPreVoteEnabled;
+    this.span = { isSlowCluster, fromTerm: term, toTerm: term, fromMs: null, toMs: 0 };
     this.#node = node;
     this.#retainedEvents = events;
     this.#detailedEvents = detailed;
@@ -115,8 +115,8 @@ export class TraceReader {
     const [kind, firstArgument] = row;
     if (kind === "tick") this.#onTick();
     if (kind === "peerDown") this.#downPeers.add(parseNodeId(firstArgument));
-    if (kind === "snapshotReceived") checkedMessage(row.slice(2));
-    const message = kind === "receive" ? checkedMessage(row.slice(2)) : null;
+    if (kind === "snapshotReceived") parseAndValidateMessage(row.slice(2));
+    const message = kind === "receive" ? parseAndValidateMessage(row.slice(2)) : null;
     const durableIndex = node.core?.durableIndex ?? 0;
     this.#stateBeforeEvent = node.state;
     const decisions = node.step(row, message, effects);
@@ -158,7 +158,7 @@ export class TraceReader {
     } else if (kind === "snapshotTaken" && result[1] !== "null") {
       this.#addDetailEvent({ kind: "snapshot", index: parseUint(firstArgument), from: null });
     } else if (kind === "snapshotReceived" && result[1] === "true") {
-      const index = (checkedMessage(row.slice(2)) as InstallSnapshot).lastIncludedIndex;
+      const index = (parseAndValidateMessage(row.slice(2)) as InstallSnapshot).lastIncludedIndex;
       this.#addDetailEvent({
         kind: "snapshot",
         index: parseUint(index),
@@ -189,7 +189,10 @@ export class TraceReader {
     }
     if (refusal?.sendsNoReply === false) {
       const key = `${peer} ${type}Reply ${type === "PreVote" ? message.term : state.term}`;
-      this.#refusals = [...this.#refusals.slice(-WAITING_MAX), { key, clause: refusal.clause }];
+      this.#pendingVoteRefusals = [
+        ...this.#pendingVoteRefusals.slice(-PENDING_MESSAGES_MAX),
+        { key, clause: refusal.clause },
+      ];
     }
     const refusalReason = refusal?.sendsNoReply === true ? refusal.clause : null;
     this.#addMessageEvent(
@@ -202,7 +205,7 @@ export class TraceReader {
     const [to, afterSequence, message] = [
       parseNodeId(recipient),
       parseUint(sequence),
-      checkedMessage(cells),
+      parseAndValidateMessage(cells),
     ];
     const fact: MessageFact = {
       kind: "send",
@@ -213,22 +216,24 @@ export class TraceReader {
     };
     if (afterSequence <= this.#durableSequence) return this.#addMessageEvent(fact);
     const waiting = { to, message, afterSequence, fact };
-    this.#deferredSends = this.#deferredSends.slice(-WAITING_MAX);
+    this.#deferredSends = this.#deferredSends.slice(-PENDING_MESSAGES_MAX);
     addWaiting(this.#deferredSends, waiting);
   }
 
   #takeRefusalReason(peer: NodeId, reply: RaftMessage): string | null {
     if (!("voteGranted" in reply) || reply.voteGranted) return null;
     const term = reply.type === "PreVoteReply" ? reply.preVoteTerm : reply.term;
-    const at = this.#refusals.findIndex(({ key }) => key === `${peer} ${reply.type} ${term}`);
-    return at < 0 ? null : (this.#refusals.splice(at, 1)[0]?.clause ?? null);
+    const at = this.#pendingVoteRefusals.findIndex(
+      ({ key }) => key === `${peer} ${reply.type} ${term}`,
+    );
+    return at < 0 ? null : (this.#pendingVoteRefusals.splice(at, 1)[0]?.clause ?? null);
   }
 
   #addMessageEvent(fact: MessageFact, after: NodeSnapshot = this.#node.state): void {
     const events = this.#retainedEvents;
     const isNewTerm = this.#stateBeforeEvent.term < after.term;
     const electionTerm = events.electionTermFor(fact, this.#node);
-    const isWrite = events.advancesWrites(fact, this.#node);
+    const isWrite = events.advancesReplication(fact, this.#node);
     if (electionTerm === null && !isWrite && !isNewTerm) return this.#addDetailEvent(fact, after);
     const event = this.#createEvent(fact, after.term, after);
     if (isWrite) events.addToWrites(event);
@@ -271,19 +276,19 @@ export class TraceReader {
     const { id, core, state, configuration } = this.#node;
     const { role, term } = state;
     const peers = role === "leader" ? core?.view().peers : undefined;
-    const storedOn = (voter: NodeId): number =>
+    const storedIndexOf = (voter: NodeId): number =>
       (voter === id ? core?.durableIndex : peers?.find((one) => one.id === voter)?.matchIndex) ?? 0;
     const voters = peers === undefined ? [] : allVoters(configuration);
-    const storedIndexByVoter = voters.map((voter) => [voter, storedOn(voter)] as const);
+    const storedIndexByVoter = voters.map((voter) => [voter, storedIndexOf(voter)] as const);
     this.#addWriteEvent({ kind: "apply", firstIndex, index, storedIndexByVoter });
     if (role !== "leader" || this.#committedTerm === term || entries.at(-2) !== term) return;
     this.#committedTerm = term;
     const noopIndex = parseUint(entries.find((_, at) => at % 3 === 0 && entries[at + 1] === term));
-    const names = storedIndexByVoter
+    const votersWithNoop = storedIndexByVoter
       .filter(([, stored]) => stored >= noopIndex)
       .map(([voter]) => voter);
-    const storedByClause = hasQuorum(configuration, (voter) => names.includes(voter))
-      ? `, which ${formatList(names)} ${names.length === 1 ? "has" : "have"} stored,`
+    const storedByClause = hasQuorum(configuration, (voter) => votersWithNoop.includes(voter))
+      ? `, which ${formatList(votersWithNoop)} ${votersWithNoop.length === 1 ? "has" : "have"} stored,`
       : "";
     const sentence = `${id} commits entry ${noopIndex}${storedByClause} and with it every earlier entry.`;
     this.#addTransition({ turn: "committed", term, sentence });

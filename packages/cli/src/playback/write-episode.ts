@@ -31,16 +31,16 @@ export function buildWriteEpisode(traces: Traces, write: Write): Episode {
             foldRule: messageFoldRule(ordered, write),
           }),
         )
-      : localSteps(ordered.event, write),
+      : stepsForLocalEvent(ordered.event, write),
   );
   const steps = eventSteps.map(({ step }) => step);
   const nodes = involvedNodes(order);
   const isCommitted = order.some(({ event }) => event.after.commitIndex >= write.index);
   const outcome = isCommitted ? "" : ", not committed in these traces";
-  const what = write.isFromClient ? "A write" : "A write or housekeeping";
+  const titleSubject = write.isFromClient ? "A write" : "A write or housekeeping";
   return {
     kind: "write",
-    title: `${what}: entry ${write.index} of term ${write.term}${outcome}`,
+    title: `${titleSubject}: entry ${write.index} of term ${write.term}${outcome}`,
     atMs: write.atMs,
     nodes,
     steps,
@@ -83,7 +83,10 @@ function messageFoldRule(ordered: OrderedEvent, write: Write): FoldRule | undefi
       );
 }
 
-function localSteps(event: TraceEvent, { index, leaderId, isFromClient }: Write): StepContent[] {
+function stepsForLocalEvent(
+  event: TraceEvent,
+  { index, leaderId, isFromClient }: Write,
+): StepContent[] {
   const { nodeId: id, fact } = event;
   if (fact.kind === "propose") {
     const sentence = `The leader ${id} accepts a command of ${fact.bytes} bytes, and appends it to its log as entry ${index}.`;
@@ -103,13 +106,13 @@ function localSteps(event: TraceEvent, { index, leaderId, isFromClient }: Write)
     );
     return [{ ...applyStep, foldRule }];
   }
-  const holders = fact.storedIndexByVoter
+  const votersWithEntry = fact.storedIndexByVoter
     .filter(([, stored]) => stored >= index)
     .map(([voter]) => voter);
-  const because = hasQuorum(event.configuration, (voter) => holders.includes(voter))
-    ? `, because a majority has stored it: ${formatList(holders)}`
+  const majorityClause = hasQuorum(event.configuration, (voter) => votersWithEntry.includes(voter))
+    ? `, because a majority has stored it: ${formatList(votersWithEntry)}`
     : "";
-  const commitStep = { sentence: `${id} commits entry ${index}${because}.`, message: null };
+  const commitStep = { sentence: `${id} commits entry ${index}${majorityClause}.`, message: null };
   if (!isFromClient) return [commitStep, applyStep];
   return [
     commitStep,

@@ -27,7 +27,7 @@ export interface Write {
  * entry both arriving and being applied. The write that most traces cover is picked. In a tie, the
  * later write is picked.
  */
-export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
+export function pickRecentWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
   // A leader's trace may flag each proposal as a client write or an internal command. Followers'
   // traces cannot tell these apart. So in a term with such flags, take candidates only from the
   // leader's proposals.
@@ -46,28 +46,31 @@ export function latestWrite(records: readonly NodeRecord[], untilMs: number): Wr
       .flatMap((event) => toWrites(event, event.atMs - skewMs))
       .filter(({ atMs }) => atMs <= untilMs),
   );
-  const term = Math.max(0, ...writesPerNode.map((writes) => writes.at(-1)?.term ?? 0));
+  const latestTerm = Math.max(0, ...writesPerNode.map((writes) => writes.at(-1)?.term ?? 0));
   const [preferredNodeWrites, ...otherNodesWrites] = [
     ...writesPerNode.filter((writes, at) => writes.at(-1)?.leaderId === records[at]?.nodeId),
     ...writesPerNode.toSorted((a, b) => (b.at(-1)?.index ?? 0) - (a.at(-1)?.index ?? 0)),
-  ].filter((writes) => writes.at(-1)?.term === term);
-  const last = preferredNodeWrites?.at(-1);
-  if (preferredNodeWrites === undefined || last === undefined) return null;
-  const ranges = records.map(({ writeEvents }) => appliedRange(writeEvents, term));
+  ].filter((writes) => writes.at(-1)?.term === latestTerm);
+  const lastPreferredWrite = preferredNodeWrites?.at(-1);
+  if (preferredNodeWrites === undefined || lastPreferredWrite === undefined) return null;
+  const coveredRanges = records.map(({ writeEvents }) =>
+    coveredIndexRange(writeEvents, latestTerm),
+  );
   const countCoveringTraces = ({ index }: Write): number =>
-    ranges.filter(([first, end]) => first < index && index <= end).length;
+    coveredRanges.filter(([first, end]) => first < index && index <= end).length;
   // The leader's trace may end before its last writes, so also consider later writes in the other
   // traces.
   const laterWrites = otherNodesWrites
     .flatMap((writes) => writes.at(-1) ?? [])
-    .filter((one) => one.index > last.index);
+    .filter((write) => write.index > lastPreferredWrite.index);
   return [
     ...preferredNodeWrites,
-    ...laterWrites.filter((one) => one.atMs > last.atMs + CANDIDATE_WINDOW_MS),
+    ...laterWrites.filter((write) => write.atMs > lastPreferredWrite.atMs + CANDIDATE_WINDOW_MS),
   ]
     .filter(
       (write, _, candidates) =>
-        write.term === term && write.atMs >= (candidates.at(-1)?.atMs ?? 0) - CANDIDATE_WINDOW_MS,
+        write.term === latestTerm &&
+        write.atMs >= (candidates.at(-1)?.atMs ?? 0) - CANDIDATE_WINDOW_MS,
     )
     .reduce((best, write) =>
       countCoveringTraces(write) >= countCoveringTraces(best) ? write : best,
@@ -95,9 +98,12 @@ function toWrites({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
  * The range of log indexes for which a node's events show the entry both arriving and being
  * applied.
  */
-function appliedRange(writes: readonly TraceEvent[], term: number): [after: number, last: number] {
-  const first = writes.find((event) => event.term === term);
-  const last = writes.findLast((event) => event.term === term && event.fact.kind === "apply");
+function coveredIndexRange(
+  writeEvents: readonly TraceEvent[],
+  term: number,
+): [after: number, last: number] {
+  const first = writeEvents.find((event) => event.term === term);
+  const last = writeEvents.findLast((event) => event.term === term && event.fact.kind === "apply");
   return [first?.before.lastIndex ?? 0, last?.fact.kind === "apply" ? last.fact.index : 0];
 }
 
@@ -114,7 +120,7 @@ export function eventsForWrite(
 ): EventsByNode {
   // Filter first for speed: this runs four times per second of a recording, and nearly all retained
   // events precede the entry.
-  const relevantEventsByNode = new Map(
+  const relevantEvents = new Map(
     records.map(({ nodeId, writeEvents }) => [
       nodeId,
       writeEvents.filter((event) => event.term === term && event.after.lastIndex >= index),
@@ -128,21 +134,21 @@ export function eventsForWrite(
       kind: MessageFact["kind"],
       peer: NodeId,
     ): TraceEvent<MessageFact>[] =>
-      (relevantEventsByNode.get(id) ?? [])
+      (relevantEvents.get(id) ?? [])
         .filter(isMessageEvent)
         .filter(({ fact }) => fact.kind === kind && fact.peer === peer && matches(fact.message));
-    const [receipt] = messageEvents(to, "receive", from);
-    const key = receipt === undefined ? undefined : messageKey(receipt);
-    chosen.add(receipt);
+    const [receiveEvent] = messageEvents(to, "receive", from);
+    const key = receiveEvent === undefined ? undefined : messageKey(receiveEvent);
+    chosen.add(receiveEvent);
     chosen.add(
       messageEvents(from, "send", to).find((send) => key === undefined || messageKey(send) === key),
     );
   };
-  const peers = (relevantEventsByNode.get(leaderId) ?? [])
+  const peers = (relevantEvents.get(leaderId) ?? [])
     .filter(isMessageEvent)
     .map(({ fact }) => fact.peer);
-  for (const id of new Set([...relevantEventsByNode.keys(), ...peers])) {
-    const events = relevantEventsByNode.get(id) ?? [];
+  for (const id of new Set([...relevantEvents.keys(), ...peers])) {
+    const events = relevantEvents.get(id) ?? [];
     const arrivalIndex = events.findIndex(({ fact }) =>
       fact.kind === "propose"
         ? fact.index === index
@@ -172,10 +178,12 @@ export function eventsForWrite(
     choose(
       leaderId,
       id,
-      (one) => one.type === "AppendEntries" && Math.min(one.leaderCommit, one.lastIndex) >= index,
+      (message) =>
+        message.type === "AppendEntries" &&
+        Math.min(message.leaderCommit, message.lastIndex) >= index,
     );
   }
   return new Map(
-    [...relevantEventsByNode].map(([id, events]) => [id, events.filter((one) => chosen.has(one))]),
+    [...relevantEvents].map(([id, events]) => [id, events.filter((event) => chosen.has(event))]),
   );
 }

@@ -11,8 +11,8 @@ import type { Environment } from "../shell/environment.ts";
  * Common signals that would kill this process and leave the child command running. A child of
  * `quorate lock`, for example, would then run without its lock.
  */
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2", "SIGALRM"] as const;
-const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
+const RELAYED_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2", "SIGALRM"] as const;
+const TERMINAL_SIGNALS: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 /** Interval between checks for whether the processes have exited. */
 const POLL_INTERVAL_MS = 50;
@@ -51,8 +51,8 @@ export class ChildCommand {
   }
 
   /** @throws CommandError `notFound` or `failed` if it cannot be started. */
-  static async start(words: readonly string[], options: ChildOptions): Promise<ChildCommand> {
-    const [file = "", ...args] = words;
+  static async start(commandArgs: readonly string[], options: ChildOptions): Promise<ChildCommand> {
+    const [file = "", ...args] = commandArgs;
     const { environment, input, isDetached } = options;
     try {
       const child = spawn(file, args, {
@@ -68,7 +68,7 @@ export class ChildCommand {
       child.stdin?.end(input);
       return command;
     } catch (error) {
-      throw cannotStart(file, error);
+      throw toStartError(file, error);
     }
   }
 
@@ -78,11 +78,11 @@ export class ChildCommand {
     if (pid === undefined) return;
     // List descendants first: once a parent exits, its children can no longer be traced to it.
     const tree = this.#tree?.listRunning(this.#hasEnded()) ?? [];
-    if (this.#isDetached) send(-pid, name);
-    else if (!this.#hasEnded()) send(pid, name);
+    if (this.#isDetached) sendSignal(-pid, name);
+    else if (!this.#hasEnded()) sendSignal(pid, name);
     for (const member of tree) {
       const wasSignalled = (this.#isDetached ? member.groupId : member.pid) === pid;
-      if (!wasSignalled) send(member.pid, name);
+      if (!wasSignalled) sendSignal(member.pid, name);
     }
   }
 
@@ -108,7 +108,7 @@ export class ChildCommand {
   }
 }
 
-function send(pid: number, name: NodeJS.Signals): void {
+function sendSignal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
@@ -121,7 +121,7 @@ function exitCode(code: unknown, signal: unknown): number {
   return 128 + (constants.signals[signal as NodeJS.Signals] ?? 0);
 }
 
-function cannotStart(file: string, error: unknown): unknown {
+function toStartError(file: string, error: unknown): unknown {
   if (!(error instanceof Error) || !("code" in error)) return error;
   const isMissing = error.code === "ENOENT";
   return new CommandError(isMissing ? "notFound" : "failed", `${file} cannot be started`, {
@@ -142,8 +142,8 @@ export class SignalRelay {
     forward: (signal: NodeJS.Signals) => void,
     { isDetached }: { readonly isDetached: boolean },
   ) {
-    this.#listeners = SIGNALS.map((signal) => {
-      const isFromTerminal = FROM_TERMINAL.has(signal) && !isDetached;
+    this.#listeners = RELAYED_SIGNALS.map((signal) => {
+      const isFromTerminal = TERMINAL_SIGNALS.has(signal) && !isDetached;
       return [signal, () => (isFromTerminal ? undefined : forward(signal))];
     });
     for (const [signal, listener] of this.#listeners) process.on(signal, listener);
@@ -186,7 +186,8 @@ class ProcessTree {
    * now belong to an unrelated process.
    */
   listRunning(hasEnded: boolean): RunningProcess[] {
-    const processes = process.platform === "linux" ? listLinux() : listWithPs();
+    const processes =
+      process.platform === "linux" ? listProcessesFromProc() : listProcessesWithPs();
     const ownGroupId = processes.find(({ pid }) => pid === process.pid)?.groupId;
     const tree = new Set(
       processes.filter(
@@ -213,11 +214,11 @@ class ProcessTree {
 
 /** Returns "" if the process has exited or the file is not readable. */
 function readProcFile(pid: number, file: string): string {
-  return orElse(() => readFileSync(`/proc/${pid}/${file}`, "utf8"), "");
+  return tryOrDefault(() => readFileSync(`/proc/${pid}/${file}`, "utf8"), "");
 }
 
-function listLinux(): RunningProcess[] {
-  const pids = orElse(() => readdirSync("/proc"), [])
+function listProcessesFromProc(): RunningProcess[] {
+  const pids = tryOrDefault(() => readdirSync("/proc"), [])
     .map(Number)
     .filter(Number.isInteger);
   return pids.flatMap((pid) => {
@@ -229,11 +230,11 @@ function listLinux(): RunningProcess[] {
   });
 }
 
-function listWithPs(): RunningProcess[] {
+function listProcessesWithPs(): RunningProcess[] {
   const args = ["-A", "-o", "pid=,stat=,ppid=,pgid=,lstart="];
   // Start times identify processes, so they must not change with the time zone.
   const env = { ...process.env, TZ: "UTC0" };
-  const text = orElse(() => execFileSync("ps", args, { encoding: "utf8", env }), "");
+  const text = tryOrDefault(() => execFileSync("ps", args, { encoding: "utf8", env }), "");
   return text.split("\n").flatMap((line) => {
     const [pid, ...fields] = line.trim().split(/\s+/u);
     return parseIfRunning(Number(pid), fields, fields.slice(3).join(" "));
@@ -249,7 +250,7 @@ function parseIfRunning(
   return [{ pid, parentPid: Number(parent), groupId: Number(group), startTime }];
 }
 
-function orElse<T>(read: () => T, fallback: T): T {
+function tryOrDefault<T>(read: () => T, fallback: T): T {
   try {
     return read();
   } catch {

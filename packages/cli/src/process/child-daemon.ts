@@ -9,8 +9,8 @@ interface ChildOptions extends SpawnOptions {
    * Receives the process's stderr, if that is piped. Also receives the error message if the process
    * cannot be started.
    */
-  readonly onError?: (text: string) => void;
-  readonly onEnd?: (end: DaemonExit, isExpected: boolean) => void;
+  readonly onErrorOutput?: (text: string) => void;
+  readonly onExit?: (exit: DaemonExit, isExpected: boolean) => void;
 }
 
 /** A daemon that runs as a child of this process, across its restarts. */
@@ -18,7 +18,7 @@ export class ChildDaemon {
   readonly id: string;
   state: "running" | "paused" | "down" = "down";
   /** Resolves once the latest process has exited. The value is null if no process was ever started. */
-  protected ended: Promise<DaemonExit | null> = Promise.resolve(null);
+  protected exited: Promise<DaemonExit | null> = Promise.resolve(null);
   #child: ChildProcess | null = null;
   #isExitExpected = true;
 
@@ -42,29 +42,32 @@ export class ChildDaemon {
   }
 
   /** Returns at once. An exit counts as expected until {@link expectNoExit} is called. */
-  spawn(command: readonly string[], { onError, onEnd, ...options }: ChildOptions): ChildProcess {
+  spawn(
+    command: readonly string[],
+    { onErrorOutput, onExit, ...options }: ChildOptions,
+  ): ChildProcess {
     const [program = "", ...args] = command;
     const child = spawn(program, args, options);
-    child.stderr?.setEncoding("utf8").on("data", (text: string) => onError?.(text));
-    child.on("error", (error) => onError?.(error.message));
+    child.stderr?.setEncoding("utf8").on("data", (text: string) => onErrorOutput?.(text));
+    child.on("error", (error) => onErrorOutput?.(error.message));
     this.#child = child;
     this.state = "running";
     this.allowExit();
-    this.ended = new Promise((resolve) => {
+    this.exited = new Promise((resolve) => {
       child.once("close", (code, signal) => {
-        const end = signal ?? code ?? 0;
+        const exit = signal ?? code ?? 0;
         this.#child = null;
         this.state = "down";
-        resolve(end);
-        onEnd?.(end, this.#isExitExpected);
+        resolve(exit);
+        onExit?.(exit, this.#isExitExpected);
       });
     });
     return child;
   }
 
   /**
-   * Sends a signal. To terminate the process, use {@link end} instead. @throws Error if it is not
-   * running.
+   * Sends a signal. To terminate the process, use {@link terminate} instead. @throws Error if it is
+   * not running.
    */
   signal(signal: NodeJS.Signals): void {
     if (this.#child === null) throw new Error(`${this.id} does not run`);
@@ -84,12 +87,12 @@ export class ChildDaemon {
   }
 
   /** Terminates the process, and resolves with how it exited, or with null if it was not running. */
-  async end(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonExit | null> {
+  async terminate(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonExit | null> {
     if (!this.isRunning) return null;
     this.allowExit();
     this.signal(signal);
     if (signal !== "SIGKILL") this.resume();
-    return await this.ended;
+    return await this.exited;
   }
 
   allowExit(): void {

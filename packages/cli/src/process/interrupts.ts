@@ -20,7 +20,7 @@ export function installInterrupts(): Interrupts {
   process.on("SIGINT", onSignal);
   process.on("SIGTERM", onSignal);
   return {
-    claim: () => {
+    enableGracefulStop: () => {
       commandHandlesAbort = true;
       return controller.signal;
     },

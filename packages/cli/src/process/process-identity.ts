@@ -33,15 +33,15 @@ function observeLinux(pid: number): ProcessObservation | null {
   const hasExited = (state === "Z" || state === "X") && Number(fields[17]) <= 1;
   if (startTicks === undefined || hasExited) return null;
   // Ticks count from boot, so include the boot id to distinguish processes across reboots.
-  const systemBoot = readOrNull("/proc/sys/kernel/random/boot_id")?.trim() ?? "";
-  return { startTime: `${systemBoot}/${startTicks}`, paused: state === "T" || state === "t" };
+  const bootId = readOrNull("/proc/sys/kernel/random/boot_id")?.trim() ?? "";
+  return { startTime: `${bootId}/${startTicks}`, paused: state === "T" || state === "t" };
 }
 
 /**
  * The suffix of a start time that `ps` printed in UTC. Versions up to 0.4 recorded local times,
  * without a suffix.
  */
-const UTC = " UTC";
+const UTC_SUFFIX = " UTC";
 
 /**
  * `ps` prints local times by default, which change with the machine's time zone. `inUtc` avoids
@@ -60,7 +60,10 @@ function observeWithPs(pid: number, inUtc: boolean): ProcessObservation | null {
   }
   const [state, ...startTime] = text.split(/\s+/u);
   if (state === undefined || startTime.length === 0 || state.startsWith("Z")) return null;
-  return { startTime: startTime.join(" ") + (inUtc ? UTC : ""), paused: state.startsWith("T") };
+  return {
+    startTime: startTime.join(" ") + (inUtc ? UTC_SUFFIX : ""),
+    paused: state.startsWith("T"),
+  };
 }
 
 /** Returns null if the process does not exist, or is a zombie whose threads have all exited. */
@@ -91,7 +94,7 @@ export interface ProcessIdentity {
 export type ProcessState = "running" | "paused" | "gone" | "recycled";
 
 export function stateOfProcess(identity: ProcessIdentity): ProcessState {
-  const observed = observeProcess(identity.pid, identity.startTime.endsWith(UTC));
+  const observed = observeProcess(identity.pid, identity.startTime.endsWith(UTC_SUFFIX));
   if (observed === null) return "gone";
   if (observed.startTime !== identity.startTime) return "recycled";
   return observed.paused ? "paused" : "running";

@@ -43,7 +43,7 @@ export class FaultSpans {
   readonly #openSpans = new Map<FaultKind, Fault & { readonly fromMs: number }>();
   readonly #absences: Absences = new Map();
 
-  get count(): number {
+  get endedSpanCount(): number {
     return this.#endedSpans.length;
   }
 
@@ -52,7 +52,7 @@ export class FaultSpans {
     for (const kind of FAULT_KINDS) {
       const fault = currentFault(kind, cluster, this.#absences);
       if (this.#openSpans.get(kind)?.text === fault?.text) continue;
-      const fromMs = this.#end(kind, fault, atMs);
+      const fromMs = this.#endSpanAndGetNextStart(kind, fault, atMs);
       if (fault !== null) this.#openSpans.set(kind, { ...fault, fromMs });
     }
   }
@@ -61,19 +61,23 @@ export class FaultSpans {
    * Updates whether a node is missing. A node that was down stays down until it replies, even
    * though it already accepts connections while it starts.
    */
-  #trackAbsence({ address, verdict, lostAtMs }: NodeLink, atMs: number): void {
-    const known = this.#absences.get(address);
-    const kind = verdict === "refused" ? "down" : "no reply";
-    if (verdict === "live" || verdict === "turnedAway") {
+  #trackAbsence({ address, linkState, lostAtMs }: NodeLink, atMs: number): void {
+    const previousAbsence = this.#absences.get(address);
+    const kind = linkState === "refused" ? "down" : "no reply";
+    if (linkState === "live" || linkState === "turnedAway") {
       this.#absences.delete(address);
-    } else if (verdict !== "connecting" && known?.kind !== "down" && known?.kind !== kind) {
-      const sinceMs = known === undefined ? (lostAtMs ?? atMs) : atMs;
+    } else if (
+      linkState !== "connecting" &&
+      previousAbsence?.kind !== "down" &&
+      previousAbsence?.kind !== kind
+    ) {
+      const sinceMs = previousAbsence === undefined ? (lostAtMs ?? atMs) : atMs;
       this.#absences.set(address, { kind, sinceMs });
     }
   }
 
   /** Ends the open span of this kind. Returns when the span of `next` begins. */
-  #end(kind: FaultKind, next: Fault | null, atMs: number): number {
+  #endSpanAndGetNextStart(kind: FaultKind, next: Fault | null, atMs: number): number {
     const open = this.#openSpans.get(kind);
     const lastEndMs = this.#endedSpans.findLast((span) => span.kind === kind)?.toMs ?? -Infinity;
     // Backdate the span to the node's last reply. A silent leader is noticed only after the others

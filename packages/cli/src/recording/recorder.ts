@@ -16,7 +16,7 @@ const POLL_MS = 250;
  * produces pages faster than they are read would delay shutdown forever. The limit is more than a
  * node retains, so it cuts off nothing from before the end.
  */
-const LAST_PAGES_MAX = 64;
+const PAGES_AFTER_END_MAX = 64;
 
 /**
  * Records the dashboard's inputs and the nodes' traces. The file stays readable even if the
@@ -31,7 +31,7 @@ export class Recorder {
   readonly refusals: Map<string, string> = new Map();
   readonly #client: QuorateClient;
   readonly #path: string;
-  readonly #file: number;
+  readonly #fd: number;
   readonly #addresses = new Map<string, string>();
   /**
    * Nodes that deny this user permission to read their traces. Asking again would only fill the
@@ -44,13 +44,13 @@ export class Recorder {
   constructor(client: QuorateClient, path: string) {
     this.#client = client;
     this.#path = path;
-    this.#file = withFileErrors(path, "written", () => openPrivateFile(toFsPath(path)));
+    this.#fd = withFileErrors(path, "written", () => openPrivateFile(toFsPath(path)));
   }
 
-  /** Records until `end` aborts. The file is durable on return. */
-  async run(clusterName: string, end: AbortSignal): Promise<void> {
-    const signal = AbortSignal.any([end, this.#writeFailure.signal]);
-    const traces = new Map<string, Promise<void>>();
+  /** Records until `stopSignal` aborts. The file is durable on return. */
+  async run(clusterName: string, stopSignal: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([stopSignal, this.#writeFailure.signal]);
+    const tracePollers = new Map<string, Promise<void>>();
     const recordInput = (input: DashInput): void => {
       this.#write(`${JSON.stringify({ kind: "input", atMs: nowMs(), input })}\n`);
       if (input.kind !== "link") return;
@@ -60,7 +60,7 @@ export class Recorder {
       // One reader per node, using the address that it last reported from.
       this.#addresses.set(report.status.nodeId, address);
       const id = report.status.nodeId;
-      if (!traces.has(id)) traces.set(id, this.#pollTrace(id, signal));
+      if (!tracePollers.has(id)) tracePollers.set(id, this.#pollTrace(id, signal));
     };
     this.#write(
       `${JSON.stringify({ kind: "recording", version: RECORDING_VERSION, clusterName, atMs: nowMs() })}\n`,
@@ -71,23 +71,23 @@ export class Recorder {
       recordInput({ kind: "clock" });
     }
     streams.stop();
-    await Promise.all(traces.values());
+    await Promise.all(tracePollers.values());
     this.#writeFailure.signal.throwIfAborted();
-    if (fstatSync(this.#file).isFile()) {
-      withFileErrors(this.#path, "written", () => fsyncSync(this.#file));
+    if (fstatSync(this.#fd).isFile()) {
+      withFileErrors(this.#path, "written", () => fsyncSync(this.#fd));
     }
   }
 
   [Symbol.dispose](): void {
-    closeSync(this.#file);
+    closeSync(this.#fd);
   }
 
   async #pollTrace(id: string, signal: AbortSignal): Promise<void> {
-    let last: TracePage | null = null;
-    for (let pagesAfterEnd = 0; pagesAfterEnd < LAST_PAGES_MAX;) {
+    let previousPage: TracePage | null = null;
+    for (let pagesAfterEnd = 0; pagesAfterEnd < PAGES_AFTER_END_MAX;) {
       const hadEnded = signal.aborted;
-      const page = await this.#readPage(id, last);
-      last = page ?? last;
+      const page = await this.#readPage(id, previousPage);
+      previousPage = page ?? previousPage;
       if (hadEnded) pagesAfterEnd += 1;
       if (page?.hasMore === true) continue;
       if (hadEnded || this.#deniedNodes.has(id)) return;
@@ -99,10 +99,10 @@ export class Recorder {
    * Returns null if the node is down, runs release 0.1 (which has no traces), or rejects the
    * request.
    */
-  async #readPage(id: string, last: TracePage | null): Promise<TracePage | null> {
+  async #readPage(id: string, previousPage: TracePage | null): Promise<TracePage | null> {
     try {
-      const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(last);
-      if (page.isFresh && page.bootId === last?.bootId) this.gaps += 1;
+      const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(previousPage);
+      if (page.isFresh && page.bootId === previousPage?.bootId) this.gaps += 1;
       this.#write(page.line);
       return page;
     } catch (error) {
@@ -118,7 +118,7 @@ export class Recorder {
   #write(line: string | Uint8Array): void {
     if (this.#writeFailure.signal.aborted) return;
     try {
-      writeFileSync(this.#file, line);
+      writeFileSync(this.#fd, line);
       this.bytes += Buffer.byteLength(line);
     } catch (error) {
       this.#writeFailure.abort(fileFailure(this.#path, "written", error));

@@ -20,7 +20,7 @@ export interface RecordedState extends ClusterMoment {
   readonly input: DashInput;
 }
 
-interface Line {
+interface RecordingLine {
   readonly kind: string;
   readonly version: unknown;
   readonly clusterName: string;
@@ -37,37 +37,41 @@ interface Line {
  */
 export async function* readRecording(
   chunks: Input,
-  name: string,
+  fileName: string,
   episodes?: RecordedEpisodes,
 ): AsyncGenerator<RecordedState> {
-  let last: RecordedState | null = null;
-  let damage: CommandError | null = null;
+  let latestState: RecordedState | null = null;
+  let damagedLineError: CommandError | null = null;
   let lineNumber = 0;
   for await (const text of decodeLines(chunks, LINE_LENGTH_MAX)) {
     lineNumber += 1;
     if (text.trim() === "") continue;
-    if (damage !== null) throw damage;
-    if (last === null) {
-      last = readHeader(text, name);
+    if (damagedLineError !== null) throw damagedLineError;
+    if (latestState === null) {
+      latestState = readHeader(text, fileName);
     } else if (text.startsWith('{"kind":"trace"')) {
       // The recorder may have been killed in the middle of the last line.
       if (text.endsWith("}")) episodes?.addTraceLine(text);
     } else {
       try {
-        last = applyLine(last, parseShallowJson(text) as Line);
+        latestState = applyLine(latestState, parseShallowJson(text) as RecordingLine);
       } catch (error) {
         const why = [
           error instanceof Error ? error.message : "",
           "the lines before it are a valid recording on their own",
         ];
-        damage = new CommandError("failed", `line ${lineNumber} of ${name} is damaged`, { why });
+        damagedLineError = new CommandError(
+          "failed",
+          `line ${lineNumber} of ${fileName} is damaged`,
+          { why },
+        );
       }
-      episodes?.addClusterState(last);
-      yield last;
+      episodes?.addClusterState(latestState);
+      yield latestState;
     }
   }
-  if ((last?.cluster.timeline.rolePeriods.length ?? 0) === 0) {
-    throw new CommandError("failed", `${name} contains no data from any node`, {
+  if ((latestState?.cluster.timeline.rolePeriods.length ?? 0) === 0) {
+    throw new CommandError("failed", `${fileName} contains no data from any node`, {
       try: [RECORD_COMMAND],
     });
   }
@@ -75,10 +79,10 @@ export async function* readRecording(
 
 const RECORD_COMMAND = "quorate record -o run.jsonl";
 
-function readHeader(text: string, name: string): RecordedState {
+function readHeader(text: string, fileName: string): RecordedState {
   let why = "it does not start with a recording header";
   try {
-    const { kind, version, clusterName, atMs } = parseShallowJson(text) as Line;
+    const { kind, version, clusterName, atMs } = parseShallowJson(text) as RecordingLine;
     if (kind === "recording" && version === RECORDING_VERSION && Number.isFinite(atMs)) {
       return {
         clusterName: visibleText(clusterName),
@@ -95,19 +99,22 @@ function readHeader(text: string, name: string): RecordedState {
   } catch {
     // Not JSON: reported below.
   }
-  throw new CommandError("failed", `${name} is not a recording that can be displayed`, {
+  throw new CommandError("failed", `${fileName} is not a recording that can be displayed`, {
     why: [why],
     try: [RECORD_COMMAND],
   });
 }
 
-function applyLine(last: RecordedState, { kind, atMs, input: unchecked }: Line): RecordedState {
-  if (kind !== "input") return last;
-  if (!Number.isFinite(atMs) || atMs < last.atMs) {
+function applyLine(
+  latestState: RecordedState,
+  { kind, atMs, input: unchecked }: RecordingLine,
+): RecordedState {
+  if (kind !== "input") return latestState;
+  if (!Number.isFinite(atMs) || atMs < latestState.atMs) {
     throw new Error("its timestamp is invalid or out of order");
   }
   const input = checkedInput(unchecked);
-  return { ...last, atMs, input, cluster: reduce(last.cluster, input, atMs) };
+  return { ...latestState, atMs, input, cluster: reduce(latestState.cluster, input, atMs) };
 }
 
 /**

@@ -17,7 +17,7 @@ const TIME_STEPS_MS = [
   ...[1, 2, 3, 6, 12].map((count) => HOUR_MS * count),
 ].toSorted((a, b) => a - b);
 
-const CHART = {
+const CHART_LAYOUT = {
   left: 64,
   width: 880,
   right: 28,
@@ -54,26 +54,32 @@ interface Bar {
 /** One row for each kind of fault that occurred, and below them one for each node's roles. */
 export function timelineChart(run: RunSummary): string {
   const kinds = FAULT_KINDS.filter((kind) => run.faults.some((fault) => fault.kind === kind));
-  const faults = kinds.flatMap((kind, row) => {
-    const position = { y: row * CHART.faultRow, height: CHART.faultRow - 3 };
+  const faultRows = kinds.flatMap((kind, row) => {
+    const position = { y: row * CHART_LAYOUT.faultRow, height: CHART_LAYOUT.faultRow - 3 };
     const bars = run.faults
       .filter((fault) => fault.kind === kind)
-      .map((fault) => bar(run, { ...fault, ...position, kind: "fault", labels: [fault.label] }));
+      .map((fault) =>
+        drawBar(run, { ...fault, ...position, kind: "fault", labels: [fault.label] }),
+      );
     return [`<text y="${position.y + 13}">${kind}</text>`, ...bars];
   });
-  const top = kinds.length === 0 ? 0 : kinds.length * CHART.faultRow + CHART.gap;
-  const nodes = [...Map.groupBy(run.rolePeriods, ({ id }) => id)].toSorted(([a], [b]) =>
+  const nodeRowsTop =
+    kinds.length === 0 ? 0 : kinds.length * CHART_LAYOUT.faultRow + CHART_LAYOUT.gap;
+  const periodsByNode = [...Map.groupBy(run.rolePeriods, ({ id }) => id)].toSorted(([a], [b]) =>
     a.localeCompare(b, "en", { numeric: true }),
   );
-  const roles = nodes.flatMap(([id, periods], row) => {
-    const position = { y: top + row * CHART.row, height: CHART.row - 4 };
+  const nodeRows = periodsByNode.flatMap(([id, periods], row) => {
+    const position = { y: nodeRowsTop + row * CHART_LAYOUT.row, height: CHART_LAYOUT.row - 4 };
     const bars = periods.map((period, at) => {
       const toMs = periods[at + 1]?.atMs ?? run.finalState.atMs;
-      return bar(run, { ...position, ...roleLabels(period), fromMs: period.atMs, toMs });
+      return drawBar(run, { ...position, ...roleLabels(period), fromMs: period.atMs, toMs });
     });
     return [`<text y="${position.y + 15}">${escapeMarkup(id)}</text>`, ...bars];
   });
-  return chart(run, top + nodes.length * CHART.row, [...faults, ...roles]);
+  return svgWithTimeAxis(run, nodeRowsTop + periodsByNode.length * CHART_LAYOUT.row, [
+    ...faultRows,
+    ...nodeRows,
+  ]);
 }
 
 function roleLabels({ role, term }: RolePeriod): Pick<Bar, "kind" | "text" | "labels"> {
@@ -87,7 +93,7 @@ function roleLabels({ role, term }: RolePeriod): Pick<Bar, "kind" | "text" | "la
   return { kind, text, labels: [text, `term ${term}`] };
 }
 
-function bar(run: RunSummary, { fromMs, toMs, y, height, kind, text, labels }: Bar): string {
+function drawBar(run: RunSummary, { fromMs, toMs, y, height, kind, text, labels }: Bar): string {
   const x = xOf(run, fromMs);
   const width = Math.max(1, xOf(run, toMs) - x);
   const label = labels.find(({ length }) => CHARACTER_WIDTH * length + 4 < width);
@@ -103,50 +109,50 @@ function bar(run: RunSummary, { fromMs, toMs, y, height, kind, text, labels }: B
  */
 export function lineChart(run: RunSummary, colours: Partial<Record<keyof Sample, string>>): string {
   const { samples } = run;
-  const names = Object.keys(colours) as (keyof Sample)[];
+  const metricNames = Object.keys(colours) as (keyof Sample)[];
   const highest = samples.reduce(
-    (most, sample) => Math.max(most, ...names.map((name) => sample[name] ?? 0)),
+    (most, sample) => Math.max(most, ...metricNames.map((name) => sample[name] ?? 0)),
     0,
   );
   if (highest === 0) return "<p>No writes were recorded.</p>";
   const ticks = valueTicks(highest);
-  const top = ticks.at(-1)?.value ?? highest;
+  const axisMax = ticks.at(-1)?.value ?? highest;
   const yOf = (value: number): number =>
-    Math.round(CHART.height - ((CHART.height - 6) * value) / top);
-  const shades = run.faults.map(
+    Math.round(CHART_LAYOUT.height - ((CHART_LAYOUT.height - 6) * value) / axisMax);
+  const faultAreas = run.faults.map(
     ({ fromMs, toMs }) =>
-      `M${xOf(run, fromMs)} 6H${xOf(run, toMs)}V${CHART.height}H${xOf(run, fromMs)}Z`,
+      `M${xOf(run, fromMs)} 6H${xOf(run, toMs)}V${CHART_LAYOUT.height}H${xOf(run, fromMs)}Z`,
   );
-  const scale = ticks.map(
+  const valueAxis = ticks.map(
     ({ value, label }) =>
-      `<path d="M${CHART.left} ${yOf(value)}h${CHART.width}" stroke="${GRID_COLOUR}"/><text x="${CHART.left - 8}" y="${yOf(value) + 4}" text-anchor="end">${label}</text>`,
+      `<path d="M${CHART_LAYOUT.left} ${yOf(value)}h${CHART_LAYOUT.width}" stroke="${GRID_COLOUR}"/><text x="${CHART_LAYOUT.left - 8}" y="${yOf(value) + 4}" text-anchor="end">${label}</text>`,
   );
-  const lines = names.map((name) => {
-    const steps = samples.map(({ atMs, [name]: value }, at) => {
+  const lines = metricNames.map((name) => {
+    const pathCommands = samples.map(({ atMs, [name]: value }, at) => {
       if (value === null) return "";
       return `${(samples[at - 1]?.[name] ?? null) === null ? "M" : "L"}${xOf(run, atMs)} ${yOf(value)}`;
     });
-    return `<path d="${steps.join("")}" fill="none" stroke="${colours[name]}" stroke-width="1.5"/>`;
+    return `<path d="${pathCommands.join("")}" fill="none" stroke="${colours[name]}" stroke-width="1.5"/>`;
   });
-  const shade = `<path d="${shades.join("")}" fill="${TIMELINE_COLOURS.fault}" opacity=".25"/>`;
-  return chart(run, CHART.height, [shade, ...scale, ...lines]);
+  const faultShading = `<path d="${faultAreas.join("")}" fill="${TIMELINE_COLOURS.fault}" opacity=".25"/>`;
+  return svgWithTimeAxis(run, CHART_LAYOUT.height, [faultShading, ...valueAxis, ...lines]);
 }
 
 function xOf({ finalState }: RunSummary, atMs: number): number {
   return Math.round(
-    CHART.left +
-      (CHART.width * (atMs - finalState.startMs)) /
+    CHART_LAYOUT.left +
+      (CHART_LAYOUT.width * (atMs - finalState.startMs)) /
         Math.max(1, finalState.atMs - finalState.startMs),
   );
 }
 
-function chart(run: RunSummary, height: number, marks: readonly string[]): string {
+function svgWithTimeAxis(run: RunSummary, height: number, marks: readonly string[]): string {
   const { startMs, atMs } = run.finalState;
   const axis = timeTicks(atMs - startMs).map(({ value, label }) => {
     const x = xOf(run, startMs + value);
     return `<path d="M${x} 0V${height + 3}" stroke="${GRID_COLOUR}"/><text x="${x}" y="${height + 16}" text-anchor="middle">${label}</text>`;
   });
-  return `<svg class="chart" viewBox="0 0 ${CHART.left + CHART.width + CHART.right} ${height + 20}">${axis.join("")}${marks.join("\n")}</svg>`;
+  return `<svg class="chart" viewBox="0 0 ${CHART_LAYOUT.left + CHART_LAYOUT.width + CHART_LAYOUT.right} ${height + 20}">${axis.join("")}${marks.join("\n")}</svg>`;
 }
 
 /**
@@ -154,9 +160,10 @@ function chart(run: RunSummary, height: number, marks: readonly string[]): strin
  * unit.
  */
 export function timeTicks(durationMs: number): Tick[] {
-  const leastMs = durationMs / TIME_INTERVALS_MAX;
+  const minStepMs = durationMs / TIME_INTERVALS_MAX;
   const stepMs =
-    TIME_STEPS_MS.find((step) => step >= leastMs) ?? HOUR_MS * roundStep(leastMs / HOUR_MS);
+    TIME_STEPS_MS.find((step) => step >= minStepMs) ??
+    HOUR_MS * roundUpToNiceStep(minStepMs / HOUR_MS);
   const units = [
     [HOUR_MS, "h"],
     [60_000, "min"],
@@ -171,15 +178,15 @@ export function timeTicks(durationMs: number): Tick[] {
 
 /** Ticks for the value axis, at round values from 0 to at least `highest`, which must be positive. */
 export function valueTicks(highest: number): Tick[] {
-  const step = roundStep(highest / VALUE_INTERVALS_MAX);
+  const step = roundUpToNiceStep(highest / VALUE_INTERVALS_MAX);
   return Array.from({ length: Math.ceil(highest / step) + 1 }, (_, at) => ({
     value: at * step,
     label: (at * step).toLocaleString("en", { maximumSignificantDigits: 3 }),
   }));
 }
 
-/** The smallest of 1, 2 or 5 times a power of ten that is at least `least`. */
-function roundStep(least: number): number {
-  const power = 10 ** Math.floor(Math.log10(least));
-  return power * ([1, 2, 5].find((digit) => digit * power >= least) ?? 10);
+/** The smallest of 1, 2 or 5 times a power of ten that is at least `minStep`. */
+function roundUpToNiceStep(minStep: number): number {
+  const power = 10 ** Math.floor(Math.log10(minStep));
+  return power * ([1, 2, 5].find((digit) => digit * power >= minStep) ?? 10);
 }

@@ -35,57 +35,61 @@ export interface RunSummary {
 /**
  * By default, the logs are drawn this long after each of the first few elections, and at the end.
  */
-const AFTER_ELECTION_MS = 1000;
-const MOMENTS_MAX = 6;
+const DRAW_DELAY_AFTER_ELECTION_MS = 1000;
+const DRAWN_ELECTIONS_MAX = 6;
 /** About a day of samples. A page with more would be unusable. */
 const DATA_POINTS_MAX = 200_000;
 
-/** `chosenMs` are the times, relative to the start, at which to draw the logs. */
+/** `requestedDrawTimesMs` are the times, relative to the start, at which to draw the logs. */
 export async function summarize(
   recording: AsyncIterable<RecordedState>,
-  chosenMs: readonly number[],
+  requestedDrawTimesMs: readonly number[],
 ): Promise<RunSummary> {
   const rolePeriods = new Map<RolePeriod, RolePeriod>();
   const elections: RunSummary["elections"][number][] = [];
   const faults = new FaultSpans();
   const samples: Sample[] = [];
   const statesToDraw: ClusterMoment[] = [];
-  const dueMs = chosenMs.toSorted((a, b) => a - b);
-  let last: RecordedState | null = null;
-  for await (const now of recording) {
-    const before = (last ?? now).cluster;
-    const { timeline, report } = now.cluster;
-    const elapsedMs = now.atMs - now.startMs;
-    if (timeline.rolePeriods !== before.timeline.rolePeriods) {
+  const pendingDrawTimesMs = requestedDrawTimesMs.toSorted((a, b) => a - b);
+  let lastState: RecordedState | null = null;
+  for await (const state of recording) {
+    const previousCluster = (lastState ?? state).cluster;
+    const { timeline, report } = state.cluster;
+    const elapsedMs = state.atMs - state.startMs;
+    if (timeline.rolePeriods !== previousCluster.timeline.rolePeriods) {
       for (const period of timeline.rolePeriods) {
-        if (!rolePeriods.has(period)) rolePeriods.set(period, backdated(period, now));
+        if (!rolePeriods.has(period)) rolePeriods.set(period, backdateIfOutage(period, state));
       }
     }
-    if (now.cluster.samples !== before.samples) samples.push(toSample(now));
-    if (report !== before.report) faults.observe(now.cluster, now.atMs);
-    elections.push(...electionsIn(now));
+    if (state.cluster.samples !== previousCluster.samples) samples.push(toSample(state));
+    if (report !== previousCluster.report) faults.observe(state.cluster, state.atMs);
+    elections.push(...electionsIn(state));
     const isNewLeader =
-      timeline.leaderPeriods !== before.timeline.leaderPeriods && report.leader !== null;
-    if (chosenMs.length === 0 && isNewLeader && statesToDraw.length + dueMs.length < MOMENTS_MAX) {
-      dueMs.push(elapsedMs + AFTER_ELECTION_MS);
+      timeline.leaderPeriods !== previousCluster.timeline.leaderPeriods && report.leader !== null;
+    if (
+      requestedDrawTimesMs.length === 0 &&
+      isNewLeader &&
+      statesToDraw.length + pendingDrawTimesMs.length < DRAWN_ELECTIONS_MAX
+    ) {
+      pendingDrawTimesMs.push(elapsedMs + DRAW_DELAY_AFTER_ELECTION_MS);
     }
-    if (isDue(now, dueMs)) {
-      dueMs.shift();
-      statesToDraw.push(now);
+    if (shouldDrawState(state, pendingDrawTimesMs)) {
+      pendingDrawTimesMs.shift();
+      statesToDraw.push(state);
     }
-    rejectTooLong(rolePeriods.size + samples.length + faults.count);
-    last = now;
+    rejectTooLong(rolePeriods.size + samples.length + faults.endedSpanCount);
+    lastState = state;
   }
   return finishSummary(
-    last,
+    lastState,
     {
       rolePeriods: [...rolePeriods.values()],
-      faults: faults.listUntil(last?.atMs ?? 0),
+      faults: faults.listUntil(lastState?.atMs ?? 0),
       elections: inTermOrder(elections),
       samples,
       statesToDraw,
     },
-    chosenMs,
+    requestedDrawTimesMs,
   );
 }
 
@@ -93,7 +97,7 @@ export async function summarize(
  * If `period` is an outage, makes it start at the node's last reply instead of when the silence was
  * noticed.
  */
-function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
+function backdateIfOutage(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
   const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === period.id)?.lostAtMs;
   const previous = cluster.timeline.rolePeriods.findLast(
     (one) => one.id === period.id && one !== period,
@@ -110,22 +114,22 @@ function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
  * term 5.
  */
 function inTermOrder(elections: RunSummary["elections"]): RunSummary["elections"] {
-  let latestMs = Infinity;
+  let maxAllowedMs = Infinity;
   return elections
     .toSorted((a, b) => b.term - a.term)
     .map((election) => {
-      latestMs = Math.min(latestMs, election.atMs);
-      return { ...election, atMs: latestMs };
+      maxAllowedMs = Math.min(maxAllowedMs, election.atMs);
+      return { ...election, atMs: maxAllowedMs };
     })
     .reverse();
 }
 
-function isDue(
+function shouldDrawState(
   { atMs, startMs, cluster }: RecordedState,
-  [firstMs = Infinity]: readonly number[],
+  [nextDrawTimeMs = Infinity]: readonly number[],
 ): boolean {
   return (
-    atMs - startMs >= firstMs &&
+    atMs - startMs >= nextDrawTimeMs &&
     cluster.timeline.rolePeriods.length > 0 &&
     cluster.connectingVoters === 0
   );
@@ -143,16 +147,16 @@ function rejectTooLong(dataPoints: number): void {
 function finishSummary(
   finalState: RecordedState | null,
   partial: Omit<RunSummary, "finalState">,
-  chosenMs: readonly number[],
+  requestedDrawTimesMs: readonly number[],
 ): RunSummary {
   if (finalState === null) throw new CommandError("failed", "the recording is empty");
-  rejectTimePastEnd(finalState, Math.max(0, ...chosenMs));
-  const hasAllChosenMoments =
-    chosenMs.length > 0 && partial.statesToDraw.length === chosenMs.length;
+  rejectTimePastEnd(finalState, Math.max(0, ...requestedDrawTimesMs));
+  const hasAllRequestedStates =
+    requestedDrawTimesMs.length > 0 && partial.statesToDraw.length === requestedDrawTimesMs.length;
   return {
     ...partial,
     finalState,
-    statesToDraw: hasAllChosenMoments
+    statesToDraw: hasAllRequestedStates
       ? partial.statesToDraw
       : [...partial.statesToDraw, finalState],
   };

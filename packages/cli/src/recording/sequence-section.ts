@@ -21,19 +21,19 @@ const ELECTIONS_MAX = 8;
 const STEPS_MAX = 150;
 
 /**
- * In pixels. `character` is the average width of a character, because SVG text cannot be measured
- * in advance.
+ * In pixels. `characterWidth` is the average width of a character, because SVG text cannot be
+ * measured in advance.
  */
-const SIZE = {
+const SIZES_PX = {
   width: 972,
-  gutter: 76,
-  head: 58,
-  line: 15,
-  badge: 24,
-  arrow: 30,
-  character: 6.6,
+  leftMargin: 76,
+  headerHeight: 58,
+  lineHeight: 15,
+  badgeHeight: 24,
+  arrowHeight: 30,
+  characterWidth: 6.6,
 } as const;
-const LANES_WIDTH = { min: 400, max: 600, each: 104 } as const;
+const LANES_WIDTH = { min: 400, max: 600, perLane: 104 } as const;
 
 /** From the Okabe-Ito palette, darkened where it is used for text. */
 const ARROW_COLOURS = {
@@ -90,34 +90,34 @@ interface Layout {
 }
 
 function laneX({ laneWidth }: Layout, lane: number): number {
-  return Math.round(SIZE.gutter + laneWidth * (lane + 0.5));
+  return Math.round(SIZES_PX.leftMargin + laneWidth * (lane + 0.5));
 }
 
 function sequenceSvg(episode: Episode): string {
   const { lanes, steps } = buildSequence(episode);
   const width = Math.max(
     LANES_WIDTH.min,
-    Math.min(LANES_WIDTH.max, lanes.length * LANES_WIDTH.each),
+    Math.min(LANES_WIDTH.max, lanes.length * LANES_WIDTH.perLane),
   );
-  const layout = { laneWidth: width / lanes.length, textX: SIZE.gutter + width + 16 };
-  const first = Math.max(0, steps.length - STEPS_MAX);
-  const [stripes, marks]: [string[], string[]] = [[], []];
-  let top: number = SIZE.head;
-  for (const [at, step] of [...steps.entries()].slice(first)) {
+  const layout = { laneWidth: width / lanes.length, textX: SIZES_PX.leftMargin + width + 16 };
+  const firstDrawnStep = Math.max(0, steps.length - STEPS_MAX);
+  const [stripes, stepMarkups]: [string[], string[]] = [[], []];
+  let top: number = SIZES_PX.headerHeight;
+  for (const [at, step] of [...steps.entries()].slice(firstDrawnStep)) {
     const { markup, height } = stepMarkup(layout, step, at + 1, top);
-    if (at % 2 === 0) stripes.push(`M0 ${top}h${SIZE.width}v${height}H0z`);
-    marks.push(markup);
+    if (at % 2 === 0) stripes.push(`M0 ${top}h${SIZES_PX.width}v${height}H0z`);
+    stepMarkups.push(markup);
     top += height;
   }
-  const heads = lanes.map((lane, at) =>
-    laneMarkup(layout, first === 0 ? lane : { ...lane, first: null }, at, top),
+  const laneMarkups = lanes.map((lane, at) =>
+    laneMarkup(layout, firstDrawnStep === 0 ? lane : { ...lane, initialState: null }, at, top),
   );
-  return `<svg viewBox="0 0 ${SIZE.width} ${top}" font-size="12" fill="#1d232b"><title>${escaped(episode.title)}</title><path d="${stripes.join("")}" fill="#f5f7fa"/>${heads.join("")}\n${marks.join("\n")}</svg>`;
+  return `<svg viewBox="0 0 ${SIZES_PX.width} ${top}" font-size="12" fill="#1d232b"><title>${escaped(episode.title)}</title><path d="${stripes.join("")}" fill="#f5f7fa"/>${laneMarkups.join("")}\n${stepMarkups.join("\n")}</svg>`;
 }
 
 function laneMarkup(
   layout: Layout,
-  { name, first, isTraced, absence }: Lane,
+  { name, initialState, isTraced, absenceText }: Lane,
   at: number,
   bottom: number,
 ): string {
@@ -125,22 +125,33 @@ function laneMarkup(
   const shortName = truncate(name, Math.floor(layout.laneWidth / 8.5));
   const lifeline = `<path d="M${x} 48V${bottom}" stroke="#b8c0ca"${isTraced ? "" : ' stroke-dasharray="2 4"'}/>`;
   const title = `<text x="${x}" y="20" text-anchor="middle" font-size="14" font-weight="bold">${escaped(shortName)}</text>`;
-  const missing = isTraced
+  const noTraceLabel = isTraced
     ? ""
-    : `<text x="${x}" y="42" text-anchor="middle" fill="${ARROW_COLOURS.lost}">${absence}</text>`;
-  return lifeline + title + (first === null ? missing : badge(x, 26, first, layout.laneWidth - 2));
+    : `<text x="${x}" y="42" text-anchor="middle" fill="${ARROW_COLOURS.lost}">${absenceText}</text>`;
+  return (
+    lifeline +
+    title +
+    (initialState === null
+      ? noTraceLabel
+      : roleBadgeMarkup(x, 26, initialState, layout.laneWidth - 2))
+  );
 }
 
-function badge(middle: number, top: number, state: NodeSnapshot, widthMax = Infinity): string {
+function roleBadgeMarkup(
+  middle: number,
+  top: number,
+  state: NodeSnapshot,
+  widthMax = Infinity,
+): string {
   const text = roleText(state);
-  const naturalWidth = Math.round(text.length * SIZE.character) + 12;
+  const naturalWidth = Math.round(text.length * SIZES_PX.characterWidth) + 12;
   const width = Math.min(naturalWidth, Math.floor(widthMax));
   // Shift a wide badge in the first lane to the right, so that it does not cover the timestamp in
   // the left margin.
-  const x = Math.max(middle, SIZE.gutter + 1 + width / 2);
-  const squeezed =
+  const x = Math.max(middle, SIZES_PX.leftMargin + 1 + width / 2);
+  const fitTextAttributes =
     width < naturalWidth ? ` textLength="${width - 6}" lengthAdjust="spacingAndGlyphs"` : "";
-  return `<rect x="${x - width / 2}" y="${top + 3}" width="${width}" height="18" rx="9" fill="${ROLE_COLOURS[state.role]}"/><text x="${x}" y="${top + 16}" text-anchor="middle" font-size="11"${squeezed}>${escaped(text)}</text>`;
+  return `<rect x="${x - width / 2}" y="${top + 3}" width="${width}" height="18" rx="9" fill="${ROLE_COLOURS[state.role]}"/><text x="${x}" y="${top + 16}" text-anchor="middle" font-size="11"${fitTextAttributes}>${escaped(text)}</text>`;
 }
 
 /**
@@ -150,7 +161,7 @@ function badge(middle: number, top: number, state: NodeSnapshot, widthMax = Infi
 function stepMarkup(
   layout: Layout,
   { step, arrows, changes, lane }: SequenceStep,
-  number: number,
+  stepNumber: number,
   top: number,
 ): { readonly markup: string; readonly height: number } {
   const parts: string[] = [];
@@ -158,29 +169,31 @@ function stepMarkup(
   const addBadges = (shown: typeof changes): void => {
     const widthMax = shown.length > 1 ? layout.laneWidth - 2 : Infinity;
     parts.push(
-      ...shown.map((change) => badge(laneX(layout, change.lane), y, change.state, widthMax)),
+      ...shown.map((change) =>
+        roleBadgeMarkup(laneX(layout, change.lane), y, change.state, widthMax),
+      ),
     );
-    if (shown.length > 0) y += SIZE.badge;
+    if (shown.length > 0) y += SIZES_PX.badgeHeight;
   };
   addBadges(changes.filter((change) => change.lane === arrows[0]?.from));
   for (const arrow of arrows) {
-    parts.push(arrowMarkup(layout, arrow, y + SIZE.arrow - 9));
-    y += SIZE.arrow;
+    parts.push(arrowMarkup(layout, arrow, y + SIZES_PX.arrowHeight - 9));
+    y += SIZES_PX.arrowHeight;
   }
   addBadges(changes.filter((change) => change.lane !== arrows[0]?.from));
   if (y === top && lane >= 0) {
     parts.push(`<circle cx="${laneX(layout, lane)}" cy="${top + 12}" r="4"/>`);
   }
-  const columns = Math.floor((SIZE.width - layout.textX) / SIZE.character);
+  const columns = Math.floor((SIZES_PX.width - layout.textX) / SIZES_PX.characterWidth);
   const lines = wrapWords([printable(step.sentence)], { columns, rows: Infinity });
   const spans = lines.map(
     (line, row) =>
-      `<tspan x="${layout.textX}" y="${top + 16 + row * SIZE.line}">${escapeMarkup(line)} </tspan>`,
+      `<tspan x="${layout.textX}" y="${top + 16 + row * SIZES_PX.lineHeight}">${escapeMarkup(line)} </tspan>`,
   );
-  const gutter = `<text x="22" y="${top + 16}" text-anchor="end" font-weight="bold">${number}</text><text x="${SIZE.gutter}" y="${top + 16}" text-anchor="end" font-size="10" fill="#66717f">${offsetText(step)}</text>`;
+  const marginMarkup = `<text x="22" y="${top + 16}" text-anchor="end" font-weight="bold">${stepNumber}</text><text x="${SIZES_PX.leftMargin}" y="${top + 16}" text-anchor="end" font-size="10" fill="#66717f">${offsetText(step)}</text>`;
   return {
-    markup: `${gutter}${parts.join("")}<text>${spans.join("")}</text>`,
-    height: Math.max(y - top, lines.length * SIZE.line + 9),
+    markup: `${marginMarkup}${parts.join("")}<text>${spans.join("")}</text>`,
+    height: Math.max(y - top, lines.length * SIZES_PX.lineHeight + 9),
   };
 }
 

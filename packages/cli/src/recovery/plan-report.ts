@@ -22,24 +22,26 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
     printer.hints.rewrite(applyCommand(plan)),
   ];
   const voters = new Set([...log.voters, ...log.votersOutgoing]);
-  const reachable = voters.size - lost.filter(({ isVoter }) => isVoter).length;
-  const line = (text = ""): void => printer.line(text);
-  line(`${clusterId} has no quorum: ${reachable} of ${voters.size} voters can be reached.`);
-  line();
+  const reachableVoterCount = voters.size - lost.filter(({ isVoter }) => isVoter).length;
+  const printLine = (text = ""): void => printer.line(text);
+  printLine(
+    `${clusterId} has no quorum: ${reachableVoterCount} of ${voters.size} voters can be reached.`,
+  );
+  printLine();
   printSurvivors(printer, assessment);
-  line();
-  for (const { id, why } of lost) line(`Lost: ${id} (${why})`);
-  if (ignored.length > 0) line(`Not members, and left alone: ${ignored.join(", ")}`);
-  line();
-  line(`Plan ${plan.id}: ${describePlan(assessment)}`);
-  line();
-  line("What may be lost:");
-  for (const risk of risks) line(`  - ${risk}`);
-  line();
-  for (const text of warningLines(assessment)) line(printer.paint("warning", text));
-  line();
+  printLine();
+  for (const { id, why } of lost) printLine(`Lost: ${id} (${why})`);
+  if (ignored.length > 0) printLine(`Not members, and left alone: ${ignored.join(", ")}`);
+  printLine();
+  printLine(`Plan ${plan.id}: ${describePlan(assessment)}`);
+  printLine();
+  printLine("What may be lost:");
+  for (const risk of risks) printLine(`  - ${risk}`);
+  printLine();
+  for (const text of warningLines(assessment)) printLine(printer.paint("warning", text));
+  printLine();
   const hasRecoveryBegun = survivors.some(({ phase }) => phase !== "member");
-  line(
+  printLine(
     hasRecoveryBegun
       ? "A recovery has begun. To finish it, run:"
       : "Nothing was changed. To recover, run:",
@@ -49,15 +51,15 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
     clusterId,
     plan: plan.id,
     source: log.id,
-    survivors: survivors.map((one) => ({
-      id: one.log.id,
-      address: one.log.address,
-      sealed: one.phase !== "member",
-      lastLogIndex: jsonCount(one.log.lastLogIndex),
-      lastLogTerm: jsonCount(one.log.lastLogTerm),
-      commitIndex: jsonCount(one.log.commitIndex),
-      revision: jsonCount(one.log.revision),
-      divergentEntries: one.divergentEntries,
+    survivors: survivors.map((survivor) => ({
+      id: survivor.log.id,
+      address: survivor.log.address,
+      sealed: survivor.phase !== "member",
+      lastLogIndex: jsonCount(survivor.log.lastLogIndex),
+      lastLogTerm: jsonCount(survivor.log.lastLogTerm),
+      commitIndex: jsonCount(survivor.log.commitIndex),
+      revision: jsonCount(survivor.log.revision),
+      divergentEntries: survivor.divergentEntries,
     })),
     lost: lost.map(({ id, address, isVoter, why }) => ({ id, address, voter: isVoter, why })),
     ignored,
@@ -69,21 +71,21 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
 }
 
 function printSurvivors(printer: Printer, { survivors, source }: Assessment): void {
-  const noteOf = (one: Survivor): string =>
-    [one === source ? ["best log"] : [], one.phase === "member" ? [] : ["sealed"]]
+  const noteOf = (survivor: Survivor): string =>
+    [survivor === source ? ["best log"] : [], survivor.phase === "member" ? [] : ["sealed"]]
       .flat()
       .join(", ");
-  const numbers = ["LAST INDEX", "TERM", "COMMITTED", "REVISION"];
+  const numericHeadings = ["LAST INDEX", "TERM", "COMMITTED", "REVISION"];
   const columns = [
     { heading: "SURVIVOR" },
     { heading: "ADDRESS" },
-    ...numbers.map((heading) => ({ heading, align: "right" as const })),
+    ...numericHeadings.map((heading) => ({ heading, align: "right" as const })),
     { heading: "" },
   ];
-  const rows = survivors.map((one) => {
-    const { id, address, lastLogIndex, lastLogTerm, commitIndex, revision } = one.log;
+  const rows = survivors.map((survivor) => {
+    const { id, address, lastLogIndex, lastLogTerm, commitIndex, revision } = survivor.log;
     const counts = [lastLogIndex, lastLogTerm, commitIndex, revision].map(String);
-    return [id, address, ...counts, noteOf(one)];
+    return [id, address, ...counts, noteOf(survivor)];
   });
   printer.table({ columns, rows }, "readable");
 }
@@ -121,9 +123,9 @@ function describeRisks({ survivors, source, plan }: Assessment): string[] {
 
 function warningLines({ plan }: Assessment): string[] {
   if (plan.lost.length === 0) return ["Clients of the old lineage must move to the new one."];
-  const who = `${plan.lost.join(", ")} ${plan.lost.length === 1 ? "is" : "are"}`;
+  const lostNodesClause = `${plan.lost.join(", ")} ${plan.lost.length === 1 ? "is" : "are"}`;
   return [
-    `Make sure that ${who} stopped for good. Members that are only cut off may still be`,
+    `Make sure that ${lostNodesClause} stopped for good. Members that are only cut off may still be`,
     "serving clients, and nothing can stop that until they reach a survivor. If you can start enough of",
     "them with their data, do that instead: nothing is lost then.",
     "First check that their volumes are mounted. A host without its volume looks like a lost disk, and",

@@ -22,9 +22,11 @@ export function printResult(
 ): void {
   const { clusterId, nodeId, revision, keyCount } = leader;
   const members = leader.members.map(({ id }) => id);
-  const what = copy === null ? "was already recovered by this plan" : "is recovered";
-  const tick = printer.paint("good", "✓");
-  printer.line(`${tick} ${clusterId} ${what}: members ${members.join(", ")}; ${nodeId} leads.`);
+  const outcomeText = copy === null ? "was already recovered by this plan" : "is recovered";
+  const checkMark = printer.paint("good", "✓");
+  printer.line(
+    `${checkMark} ${clusterId} ${outcomeText}: members ${members.join(", ")}; ${nodeId} leads.`,
+  );
   if (copy !== null) {
     const { node, index, keys } = copy.header;
     printer.line(
@@ -36,19 +38,21 @@ export function printResult(
       printer.line(
         `  Repeat any revocation or other change of users that ${node} had not received.`,
       );
-      const since = isoTime(copy.header.accessKnownUntilMs ?? copy.header.timeMs);
-      printer.line(`  Issue again any credentials from before ${since} that it had not received.`);
+      const accessKnownUntil = isoTime(copy.header.accessKnownUntilMs ?? copy.header.timeMs);
+      printer.line(
+        `  Issue again any credentials from before ${accessKnownUntil} that it had not received.`,
+      );
     }
   }
   if (savedTo !== null) printer.line(`  A copy is saved as ${savedTo}.`);
-  const missing = plan.lost.filter(
+  const unreplacedIds = plan.lost.filter(
     (id) => !members.some((member) => nameOfMember(member) === nameOfMember(id)),
   );
   const lacksMembers = members.length < plan.survivors.length + plan.lost.length;
-  const nextCommands = (lacksMembers ? nextSteps(missing, isLocal) : []).map((step) =>
+  const nextCommands = (lacksMembers ? replacementSteps(unreplacedIds, isLocal) : []).map((step) =>
     printer.hints.rewrite(step),
   );
-  if (nextCommands.length > 0) printer.line(`Next, replace ${missing.join(", ")}:`);
+  if (nextCommands.length > 0) printer.line(`Next, replace ${unreplacedIds.join(", ")}:`);
   for (const step of isLocal ? formatForPasting(nextCommands) : nextCommands) {
     printer.line(`  ${step}`);
   }
@@ -67,7 +71,7 @@ export function printResult(
   });
 }
 
-function nextSteps(lost: readonly string[], isLocal: boolean): string[] {
+function replacementSteps(lost: readonly string[], isLocal: boolean): string[] {
   if (lost.length === 0) return [];
   if (isLocal) {
     return [

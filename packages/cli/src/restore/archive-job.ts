@@ -15,7 +15,7 @@ import { formatBytes } from "@quorate/wire/text";
 import { isTargetUrl, openTarget, rejectMistypedAddress } from "../archive/open-target.ts";
 import { type ArchiveTarget, isTargetFailure, TargetError } from "../archive/target.ts";
 import type { CommandContext } from "../input/context.ts";
-import { withHome } from "../input/input-file.ts";
+import { expandTilde } from "../input/input-file.ts";
 import { ProgressLine } from "../output/progress-line.ts";
 import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -26,7 +26,7 @@ import { CommandError } from "../shell/errors.ts";
  */
 export function resolveArchive(path: string): string | null {
   if (isTargetUrl(path)) return path.replace(/(?<=[^/])\/+$/u, "");
-  const local = withHome(path);
+  const local = expandTilde(path);
   const exists = existsSync(local);
   if (path === "-" || (exists && !statSync(local).isDirectory())) return null;
   rejectMistypedAddress(path);
@@ -39,18 +39,18 @@ export async function runArchiveJob<Result>(
   location: string,
   restore: ArchiveJob["restore"],
 ): Promise<Result> {
-  const ended = new AbortController();
-  const options = { environment: context.environment, signal: ended.signal };
-  let parent: Promise<ArchiveTarget> | undefined;
+  const abortReads = new AbortController();
+  const options = { environment: context.environment, signal: abortReads.signal };
+  let parentFolder: Promise<ArchiveTarget> | undefined;
   const reader = new ArchiveReader(
     await openTarget(location, options),
-    () => (parent ??= openTarget(posix.dirname(location), options)),
+    () => (parentFolder ??= openTarget(posix.dirname(location), options)),
   );
   using progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(() => `  replaying the archive: ${formatBytes(reader.readBytes, "binary")} read`);
   const job: ArchiveJob = { rootName: posix.basename(location), restore };
-  const program = fileURLToPath(import.meta.resolve("#lab"));
-  const child = spawn(process.execPath, [program, "archive", JSON.stringify(job)], {
+  const helperPath = fileURLToPath(import.meta.resolve("#lab"));
+  const child = spawn(process.execPath, [helperPath, "archive", JSON.stringify(job)], {
     stdio: ["ignore", "pipe", "pipe", "ipc"],
     serialization: "advanced",
   });
@@ -63,14 +63,14 @@ export async function runArchiveJob<Result>(
   const kill = (): boolean => child.kill("SIGKILL");
   process.prependOnceListener("exit", kill);
   await once(child, "close").finally(() => process.off("exit", kill));
-  const { failure } = reader;
-  ended.abort();
+  const { firstReadError } = reader;
+  abortReads.abort();
   throwIfInterrupted(child.signalCode);
   if (child.exitCode === 0) return JSON.parse(stdout) as Result;
-  if (failure !== null) throw failure;
-  const killed = `the replay was ended by ${child.signalCode}; it needs as much memory as a node`;
+  if (firstReadError !== null) throw firstReadError;
+  const killedMessage = `the replay was ended by ${child.signalCode}; it needs as much memory as a node`;
   throw new CommandError("failed", `${location} could not be replayed`, {
-    why: [child.signalCode === null ? stderr : killed],
+    why: [child.signalCode === null ? stderr : killedMessage],
     try: stderr.includes("ENOSPC") ? ["set TMPDIR to a folder with room for a full backup"] : [],
   });
 }
@@ -81,7 +81,7 @@ class ArchiveReader {
    * The first read error. It is reported only if the helper fails, because the helper may manage
    * without the file that could not be read.
    */
-  failure: Error | null = null;
+  firstReadError: Error | null = null;
   readonly #target: ArchiveTarget;
   readonly #openParent: () => Promise<ArchiveTarget>;
   #stream: AsyncIterator<Uint8Array, null> | null = null;
@@ -112,7 +112,7 @@ class ArchiveReader {
         const damage = `it cannot be read: ${error.why[0] ?? error.message}`;
         return { id, value: null, hasFailed: false, damage };
       }
-      if (!isAbsent) this.failure ??= error as Error;
+      if (!isAbsent) this.firstReadError ??= error as Error;
       return { id, value: method === "list" ? [] : null, hasFailed: !isAbsent };
     }
   }

@@ -9,7 +9,7 @@ import type {
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
-export function pathIn(location: string, name: string): string {
+export function pathInArchive(location: string, name: string): string {
   return name === "" ? location : `${location}/${name}`;
 }
 
@@ -18,16 +18,16 @@ export function timeText(timeMs: number): string {
   return Number.isNaN(time.getTime()) ? String(timeMs) : time.toISOString();
 }
 
-export function pointText({ revision, timeMs }: ArchivePoint): string {
+export function restorePointText({ revision, timeMs }: ArchivePoint): string {
   return `revision ${revision} (${timeText(timeMs)})`;
 }
 
-export function spanText({ from, to }: ArchiveSpan): string {
-  return `${pointText(from)} to ${pointText(to)}`;
+export function restorableSpanText({ from, to }: ArchiveSpan): string {
+  return `${restorePointText(from)} to ${restorePointText(to)}`;
 }
 
 export function problemText(location: string, { name, what }: ArchiveProblem): string {
-  return `${pathIn(location, name)}: ${what}`;
+  return `${pathInArchive(location, name)}: ${what}`;
 }
 
 /**
@@ -70,58 +70,64 @@ function clockWentBackError(fromFlag: string, revisions: readonly number[]): Com
 }
 
 export function restoreRefusedError(location: string, refusal: ArchiveRefusal): CommandError {
-  const fromFlag = (folder: string): string => `--from ${quoteForShell(pathIn(location, folder))}`;
-  const status = `quorate snapshot status ${quoteForShell(location)}   (shows what can be restored)`;
+  const fromFlagFor = (folder: string): string =>
+    `--from ${quoteForShell(pathInArchive(location, folder))}`;
+  const statusSuggestion = `quorate snapshot status ${quoteForShell(location)}   (shows what can be restored)`;
   if (refusal.kind === "clockWentBack") {
-    return clockWentBackError(fromFlag(refusal.folder), refusal.revisions);
+    return clockWentBackError(fromFlagFor(refusal.folder), refusal.revisions);
   }
   if (refusal.kind === "broken") {
     const { problems, newest, afterGap } = refusal;
     const why = problems.slice(0, 2).map((problem) => problemText(location, problem));
     if (afterGap !== undefined && newest !== null) {
-      const repeat = (point: ArchivePoint, side: string): string =>
-        `repeat this command with ${fromFlag(newest.folder)} --to ${timeText(point.timeMs)}   (revision ${point.revision}, the ${side} the gap)`;
-      const before = newest.revision === 0 ? [] : [repeat(newest, "last point before")];
+      const suggestRetryAt = (point: ArchivePoint, side: string): string =>
+        `repeat this command with ${fromFlagFor(newest.folder)} --to ${timeText(point.timeMs)}   (revision ${point.revision}, the ${side} the gap)`;
+      const beforeGapSuggestions =
+        newest.revision === 0 ? [] : [suggestRetryAt(newest, "last point before")];
       return new CommandError(
         "failed",
         "that point is in a gap of the archive, so nothing was restored",
         {
           why,
-          try: [...before, repeat(afterGap, "first point after"), status],
+          try: [
+            ...beforeGapSuggestions,
+            suggestRetryAt(afterGap, "first point after"),
+            statusSuggestion,
+          ],
         },
       );
     }
-    const what = `a part of the archive is missing or damaged, so nothing was restored`;
+    const message = `a part of the archive is missing or damaged, so nothing was restored`;
     if (newest === null || newest.revision === 0) {
-      return new CommandError("failed", what, { why, try: [status] });
+      return new CommandError("failed", message, { why, try: [statusSuggestion] });
     }
-    return new CommandError("failed", what, {
-      why: [...why, `the newest restorable point before that part is ${pointText(newest)}`],
+    return new CommandError("failed", message, {
+      why: [...why, `the newest restorable point before that part is ${restorePointText(newest)}`],
       try: [
         ...restorePointFlags(newest).map(
-          (flag) => `repeat this command with ${fromFlag(newest.folder)} ${flag}`,
+          (flag) => `repeat this command with ${fromFlagFor(newest.folder)} ${flag}`,
         ),
-        status,
+        statusSuggestion,
       ],
     });
   }
   if (refusal.histories.length === 0) return noArchiveError(location);
   const choices = refusal.histories.map(
     ({ folder, span }) =>
-      `${fromFlag(folder)}   (${span === null ? "no full backup" : spanText(span)})`,
+      `${fromFlagFor(folder)}   (${span === null ? "no full backup" : restorableSpanText(span)})`,
   );
   return refusal.kind === "ambiguous"
     ? new CommandError("usage", `${location} has several clusters or lineages: choose one`, {
         why: ["nothing was restored", "each shows its oldest and newest point, and may have gaps"],
-        try: [...choices, status],
+        try: [...choices, statusSuggestion],
       })
     : new CommandError("failed", `the archive does not reach that point, so nothing was restored`, {
         why: refusal.histories.flatMap(({ span }) =>
-          span === null ? [] : `it has ${spanText(span)}, perhaps with gaps`,
+          span === null ? [] : `it has ${restorableSpanText(span)}, perhaps with gaps`,
         ),
         try: [
           "choose a point that it has, or leave out --to and --to-rev for its newest state",
-          status,
+          statusSuggestion,
         ],
       });
 }

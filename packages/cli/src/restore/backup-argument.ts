@@ -83,13 +83,13 @@ function openArchive(
 }
 
 async function openFile(context: CommandContext, path: string): Promise<OpenedBackup> {
-  using line = new ProgressLine(context.stderr, context.options.quiet);
+  using progress = new ProgressLine(context.stderr, context.options.quiet);
   let fraction = 0;
-  line.show(() => `  verifying the backup: ${Math.floor(100 * fraction)} %`);
+  progress.show(() => `  verifying the backup: ${Math.floor(100 * fraction)} %`);
   try {
     return await openBackup(path, { onProgress: (bytes, total) => (fraction = bytes / total) });
   } catch (error) {
-    throw unreadableBackup(path, error);
+    throw toUnreadableBackupError(path, error);
   }
 }
 
@@ -110,17 +110,17 @@ function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
  */
 async function withTemporaryFile<T>(what: string, open: (path: string) => Promise<T>): Promise<T> {
   let folder: string | null = null;
-  const remove = (): void => {
+  const removeFolder = (): void => {
     if (folder !== null) rmSync(folder, { recursive: true, force: true });
   };
   // Ctrl-C exits at once, and must not leave the cluster's data in the temporary folder.
-  process.once("exit", remove);
+  process.once("exit", removeFolder);
   try {
     folder = await makeScratchFolder("restore");
     return await open(join(folder, "backup"));
   } catch (error) {
     if (error instanceof BackupError || error instanceof CommandError) {
-      throw unreadableBackup(what, error);
+      throw toUnreadableBackupError(what, error);
     }
     throw new CommandError("failed", `cannot keep ${what} in ${tmpdir()}`, {
       why: [(error as Error).message],
@@ -128,13 +128,13 @@ async function withTemporaryFile<T>(what: string, open: (path: string) => Promis
       cause: error,
     });
   } finally {
-    process.off("exit", remove);
-    remove();
+    process.off("exit", removeFolder);
+    removeFolder();
   }
 }
 
 /** Turns a BackupError into a CommandError. Returns other errors unchanged. */
-export function unreadableBackup(path: string, error: unknown): unknown {
+export function toUnreadableBackupError(path: string, error: unknown): unknown {
   if (!(error instanceof BackupError)) return error;
   return new CommandError("failed", `cannot restore ${path}: ${error.message}`, {
     why: ["nothing was restored"],

@@ -7,7 +7,7 @@ import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
-import { type BackupArgument, STDIN_PATH, unreadableBackup } from "./backup-argument.ts";
+import { type BackupArgument, STDIN_PATH, toUnreadableBackupError } from "./backup-argument.ts";
 import { printRestore, restoreFields } from "./restore-report.ts";
 import { runRestore } from "./run-restore.ts";
 import { scaleIfSlow } from "../connection/connection-settings.ts";
@@ -64,7 +64,7 @@ export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgumen
     `cluster "${name}" already exists, so nothing was restored`,
     {
       try: [
-        `repeat this command with ${freshFlags(cluster, backup)}   (deletes its data)`,
+        `repeat this command with ${flagsToReplaceCluster(cluster, backup)}   (deletes its data)`,
         `repeat it with --name ${name}2 --base-port ${spareBasePort(cluster, file.nodes.length)}   (a second cluster)`,
       ],
     },
@@ -75,14 +75,17 @@ export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgumen
  * The flags to suggest for replacing the cluster. They include `-y` if the backup is on standard
  * input, because `--fresh` then cannot prompt.
  */
-function freshFlags({ file }: LocalCluster, { path }: BackupArgument): string {
+function flagsToReplaceCluster({ file }: LocalCluster, { path }: BackupArgument): string {
   return `--fresh${path === STDIN_PATH ? " -y" : ""}${file.secure === true ? " --secure" : ""}`;
 }
 
 /** A restore that failed because of the backup, so that repeating it cannot help. */
 export class UnusableBackupError extends CommandError {}
 
-/** Restores the backup on the running nodes of a local cluster. Returns the fields for the JSON result. */
+/**
+ * Restores the backup on the running nodes of a local cluster. Returns the fields for the JSON
+ * result.
+ */
 export async function restoreLocally(
   context: CommandContext,
   cluster: LocalCluster,
@@ -99,13 +102,13 @@ export async function restoreLocally(
     printRestore(printer, backup, result);
     return restoreFields(backup, result);
   } catch (error) {
-    if (!(error instanceof InitError)) throw unreadableBackup(backup.path, error);
+    if (!(error instanceof InitError)) throw toUnreadableBackupError(backup.path, error);
     const errorDetails = { why: error.why, cause: error };
     if (error.code === "unusable") {
       throw new UnusableBackupError("failed", error.message, errorDetails);
     }
     const hasData = error.code === "hasData" || error.code === "hasHistory";
-    const retryHint = `repeat this command${hasData ? ` with ${freshFlags(cluster, backup)}` : ""}`;
+    const retryHint = `repeat this command${hasData ? ` with ${flagsToReplaceCluster(cluster, backup)}` : ""}`;
     throw new CommandError("failed", error.message, {
       ...errorDetails,
       try: [retryHint, "quorate logs"],

@@ -1,7 +1,7 @@
 import type { RestoreResult } from "@quorate/wire/founding";
 import { jsonCount, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
-import { pathIn, problemText, timeText } from "./archive-wording.ts";
+import { pathInArchive, problemText, timeText } from "./archive-wording.ts";
 import type { BackupArgument } from "./backup-argument.ts";
 
 /** Says what was restored, and what the operator must still check. */
@@ -11,11 +11,15 @@ export function printRestore(
   result: RestoreResult,
 ): void {
   const { clusterId, revision } = result.leader;
-  const keys = header.keys === 1 ? "1 key" : `${header.keys} keys`;
-  const at = new Date(header.timeMs).toISOString();
-  const state = `${keys} of ${header.clusterId} at revision ${header.revision}`;
-  if (archive === null) printer.line(`  backup:    ${state}, saved ${at}`);
-  else printer.line(`  archive:   ${state}, as of ${timeText(archive.untilMs ?? header.timeMs)}`);
+  const keyCountText = header.keys === 1 ? "1 key" : `${header.keys} keys`;
+  const savedAt = new Date(header.timeMs).toISOString();
+  const contentsText = `${keyCountText} of ${header.clusterId} at revision ${header.revision}`;
+  if (archive === null) printer.line(`  backup:    ${contentsText}, saved ${savedAt}`);
+  else {
+    printer.line(
+      `  archive:   ${contentsText}, as of ${timeText(archive.untilMs ?? header.timeMs)}`,
+    );
+  }
   for (const problem of archive?.bypassed ?? []) {
     printer.note(`warning: ${problemText(path, problem)}.`);
   }
@@ -65,9 +69,9 @@ export function restoreFields(
     ...(archive === null
       ? {}
       : {
-          history: pathIn(path, archive.folder),
+          history: pathInArchive(path, archive.folder),
           archivedUntil: archive.untilMs === null ? null : timeText(archive.untilMs),
-          bypassed: archive.bypassed.map(({ name }) => pathIn(path, name)),
+          bypassed: archive.bypassed.map(({ name }) => pathInArchive(path, name)),
         }),
   };
 }

@@ -2,11 +2,11 @@ import { statSync } from "node:fs";
 import { dirname } from "node:path";
 
 import { CommandError } from "./errors.ts";
-import { NO_HOME, passwdHome } from "./passwd-home.ts";
+import { NONEXISTENT_HOME_PATH, passwdHome } from "./passwd-home.ts";
 import { quoteForShell } from "./shell-word.ts";
 
 /** The `code` of an operating system error, or null for any other error. */
-export function systemCode(error: unknown): string | null {
+export function systemErrorCode(error: unknown): string | null {
   if (!(error instanceof Error) || !("code" in error) || !("syscall" in error)) return null;
   return typeof error.code === "string" ? error.code : null;
 }
@@ -15,7 +15,7 @@ export function systemCode(error: unknown): string | null {
  * Whether the error means that the path does not exist, including when a parent is not a folder.
  */
 export function isPathMissing(error: unknown): boolean {
-  return ["ENOENT", "ENOTDIR"].includes(systemCode(error) ?? "");
+  return ["ENOENT", "ENOTDIR"].includes(systemErrorCode(error) ?? "");
 }
 
 interface Explanation {
@@ -24,10 +24,10 @@ interface Explanation {
 }
 
 function explain(path: string, code: string): Explanation | null {
-  if (`${path}/`.startsWith(`${NO_HOME}/`)) {
+  if (`${path}/`.startsWith(`${NONEXISTENT_HOME_PATH}/`)) {
     return { why: "this user has no home directory", try: ["export XDG_STATE_HOME=DIRECTORY"] };
   }
-  const inspect = [`ls -ld ${quoteForShell(path)}`];
+  const inspectCommands = [`ls -ld ${quoteForShell(path)}`];
   switch (code) {
     case "EACCES":
     case "EPERM":
@@ -35,13 +35,16 @@ function explain(path: string, code: string): Explanation | null {
     case "EROFS":
       return { why: "its file system is mounted read-only", try: ["mount"] };
     case "ELOOP":
-      return { why: "the path contains a symlink loop", try: inspect };
+      return { why: "the path contains a symlink loop", try: inspectCommands };
     case "ENOTDIR":
-      return { why: `${findNearestOwner(path)?.path ?? path} is a file, not a folder`, try: [] };
+      return {
+        why: `${findNearestAccessiblePath(path)?.path ?? path} is a file, not a folder`,
+        try: [],
+      };
     case "ENOENT":
       return {
         why: "check that its disk is mounted, and that no symlink in the path is broken",
-        try: inspect,
+        try: inspectCommands,
       };
     case "ESTALE":
     case "ENOTCONN":
@@ -63,17 +66,17 @@ function explain(path: string, code: string): Explanation | null {
 /** Explains a permission error. The usual cause is a cluster that was once started with sudo. */
 function explainPermissions(path: string): Explanation {
   const uid = process.geteuid?.() ?? null;
-  const nearestPath = findNearestOwner(path);
-  const inspect = [`ls -ld ${quoteForShell(nearestPath?.path ?? path)}`];
-  if (uid === null || nearestPath === null || nearestPath.owner === uid) {
-    return { why: "this user does not have permission", try: inspect };
+  const nearestAccessible = findNearestAccessiblePath(path);
+  const inspectCommands = [`ls -ld ${quoteForShell(nearestAccessible?.path ?? path)}`];
+  if (uid === null || nearestAccessible === null || nearestAccessible.owner === uid) {
+    return { why: "this user does not have permission", try: inspectCommands };
   }
-  const { owner } = nearestPath;
+  const { owner } = nearestAccessible;
   return {
-    why: `${nearestPath.path} belongs to user ${owner}, but you are user ${uid}: run the command as user ${owner}`,
-    try: maySuggestChown(nearestPath.path, uid)
-      ? [`sudo chown -R ${uid} ${quoteForShell(nearestPath.path)}`]
-      : inspect,
+    why: `${nearestAccessible.path} belongs to user ${owner}, but you are user ${uid}: run the command as user ${owner}`,
+    try: maySuggestChown(nearestAccessible.path, uid)
+      ? [`sudo chown -R ${uid} ${quoteForShell(nearestAccessible.path)}`]
+      : inspectCommands,
   };
 }
 
@@ -81,23 +84,25 @@ function explainPermissions(path: string): Explanation {
 function maySuggestChown(path: string, uid: number): boolean {
   if (/\/quorate(?:\/|$)/u.test(path)) return true;
   const homedir = passwdHome();
-  return path.startsWith(`${homedir}/`) && findNearestOwner(homedir)?.owner === uid;
+  return path.startsWith(`${homedir}/`) && findNearestAccessiblePath(homedir)?.owner === uid;
 }
 
 /** The nearest accessible path among `path` and its ancestors, with its owner. */
-function findNearestOwner(path: string): { readonly path: string; readonly owner: number } | null {
-  for (let at = path; ; at = dirname(at)) {
+function findNearestAccessiblePath(
+  path: string,
+): { readonly path: string; readonly owner: number } | null {
+  for (let candidate = path; ; candidate = dirname(candidate)) {
     try {
-      return { path: at, owner: statSync(at).uid };
+      return { path: candidate, owner: statSync(candidate).uid };
     } catch (error) {
-      if (systemCode(error) === null) throw error;
-      if (at === dirname(at)) return null;
+      if (systemErrorCode(error) === null) throw error;
+      if (candidate === dirname(candidate)) return null;
     }
   }
 }
 
 /** The path that failed, which is often a file inside the requested folder. */
-function pathIn(error: Error): string | null {
+function failedPathOf(error: Error): string | null {
   return "path" in error && typeof error.path === "string" ? error.path : null;
 }
 
@@ -108,9 +113,9 @@ function pathIn(error: Error): string | null {
  * @param action Completes "<path> cannot be …", for example `read` or `written`.
  */
 export function fileFailure(path: string, action: string, error: unknown): unknown {
-  const code = systemCode(error);
+  const code = systemErrorCode(error);
   if (code === null || !(error instanceof Error)) return error;
-  const explanation = explain(pathIn(error) ?? path, code);
+  const explanation = explain(failedPathOf(error) ?? path, code);
   return new CommandError("failed", `${path} cannot be ${action}`, {
     why: [error.message, ...(explanation === null ? [] : [explanation.why])],
     try: explanation?.try ?? [],

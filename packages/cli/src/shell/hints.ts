@@ -4,19 +4,19 @@ import { quoteForShell } from "./shell-word.ts";
  * Matches the `quorate ` that starts a suggested command. The group `rest` captures the subcommand
  * and its arguments, up to the next `quorate ` or the end of the line.
  */
-const COMMAND = /(?<![\w./-])quorate (?=(?<rest>(?:(?!quorate )[^\n])+))/gu;
+const SUGGESTED_COMMAND = /(?<![\w./-])quorate (?=(?<rest>(?:(?!quorate )[^\n])+))/gu;
 
 /**
  * Matches quoted words, and everything after `--`. These are keys or paths, even if they look like
  * flags.
  */
-const LITERALS = /\$'(?:\\.|[^'\\])*'|'[^']*'|\\'| -- .*/gu;
+const LITERAL_ARGUMENTS = /\$'(?:\\.|[^'\\])*'|'[^']*'|\\'| -- .*/gu;
 
 /** Commands that do not target one particular cluster. */
-const WITHOUT_CLUSTER = /^(?:help|version|new|completion|check-history|data|ps -a)\b/u;
+const COMMANDS_WITHOUT_CLUSTER = /^(?:help|version|new|completion|check-history|data|ps -a)\b/u;
 
 /** Commands that act on processes of this machine, and ignore endpoints. */
-const LOCAL_ONLY =
+const LOCAL_ONLY_COMMANDS =
   /^(?:up|down|ps|kill|stop|start|restart|pause|resume|logs|add-node|remove-node)\b/u;
 
 /**
@@ -56,9 +56,9 @@ export class Hints {
    * or values.
    */
   rewrite(text: string): string {
-    return text.replaceAll(COMMAND, (found, rest: string) => {
+    return text.replaceAll(SUGGESTED_COMMAND, (match, rest: string) => {
       const name = /^[\w-]+/u.exec(rest)?.[0] ?? "";
-      return this.#isCommand(name) ? `${this.#commandPrefix} ${this.#flagsFor(rest)}` : found;
+      return this.#isCommand(name) ? `${this.#commandPrefix} ${this.#flagsFor(rest)}` : match;
     });
   }
 
@@ -67,16 +67,18 @@ export class Hints {
     return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#commandPrefix} `);
   }
 
-  #flagsFor(words: string): string {
-    const command = words.replaceAll(LITERALS, "");
-    if (WITHOUT_CLUSTER.test(command) || /\s--(?:name|endpoints)\b/u.test(command)) return "";
+  #flagsFor(commandText: string): string {
+    const command = commandText.replaceAll(LITERAL_ARGUMENTS, "");
+    if (COMMANDS_WITHOUT_CLUSTER.test(command) || /\s--(?:name|endpoints)\b/u.test(command)) {
+      return "";
+    }
     const omitsAccessFlags =
-      LOCAL_ONLY.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
+      LOCAL_ONLY_COMMANDS.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
     return `${this.#targetFlagFor(command)}${omitsAccessFlags ? "" : this.#accessFlags}`;
   }
 
   #targetFlagFor(command: string): string {
-    if (this.#endpoints !== null && !LOCAL_ONLY.test(command)) {
+    if (this.#endpoints !== null && !LOCAL_ONLY_COMMANDS.test(command)) {
       return `--endpoints ${quoteForShell(this.#endpoints.join(","))} `;
     }
     return this.#clusterName === null ? "" : `--name ${quoteForShell(this.#clusterName)} `;

@@ -12,11 +12,11 @@ import type { ConnectionSettings } from "../connection/connection-settings.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { CommandContext, FileOption } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { withHome } from "../input/input-file.ts";
+import { expandTilde } from "../input/input-file.ts";
 import { type Environment, environmentValue } from "../shell/environment.ts";
 
 /** How a command connects to its target. */
-interface Access {
+interface TargetConnection {
   readonly settings: ConnectionSettings;
   readonly targetFields: Pick<
     Target,
@@ -56,15 +56,15 @@ function loadCredentials(file: CredentialsSource): Credentials {
  * Null for a pipe or for inline credentials.
  */
 function rereadablePath({ path }: CredentialsSource): string | null {
-  return !isFileContents(path) && statSync(withHome(path)).isFile()
-    ? resolve(withHome(path))
+  return !isFileContents(path) && statSync(expandTilde(path)).isFile()
+    ? resolve(expandTilde(path))
     : null;
 }
 
-function targetDetails(
+function targetFieldsFrom(
   cluster: LocalCluster | null,
   config: DaemonConfig | null,
-): Access["targetFields"] {
+): TargetConnection["targetFields"] {
   const clusterKey = config?.clusterKey ?? cluster?.keyPath ?? null;
   const clusterId = cluster?.file.clusterId ?? config?.clusterId ?? null;
   return {
@@ -74,7 +74,10 @@ function targetDetails(
   };
 }
 
-function toSource(path: string | null | undefined, source: string): CredentialsSource | null {
+function toCredentialsSource(
+  path: string | null | undefined,
+  source: string,
+): CredentialsSource | null {
   return typeof path === "string" ? { path, source } : null;
 }
 
@@ -94,23 +97,23 @@ export class AccessFiles {
    * The endpoints listed in the configuration or credentials file. `from` says whether to use the
    * files given by flags or those given by environment variables. Null if they list none.
    */
-  endpoints(from: "flags" | "variables"): Pick<Target, "endpoints" | "rule"> | null {
+  endpoints(from: "flags" | "variables"): Pick<Target, "endpoints" | "endpointsSource"> | null {
     const { config, credentials } = this.#context.options;
     for (const file of [config, credentials]) {
       if (file?.isFromFlag !== (from === "flags")) continue;
       const { endpoints } = file === config ? this.#readConfig(file) : loadCredentials(file);
-      if (endpoints.length > 0) return { endpoints, rule: `from ${file.source}` };
+      if (endpoints.length > 0) return { endpoints, endpointsSource: `from ${file.source}` };
     }
     return null;
   }
 
   /** @param cluster the target, if it is a local cluster. @throws CommandError `usage`. */
-  accessTo(cluster: LocalCluster | null): Access {
+  accessTo(cluster: LocalCluster | null): TargetConnection {
     const config = this.#configFor(cluster);
     const credentialsSource = this.#chooseCredentials(cluster, config);
-    const details = targetDetails(cluster, config);
+    const details = targetFieldsFrom(cluster, config);
     if (credentialsSource === null) {
-      return { settings: this.#withLogin(false), targetFields: details };
+      return { settings: this.#settingsWithLogin(false), targetFields: details };
     }
     const credentials = loadCredentials(credentialsSource);
     const path = rereadablePath(credentialsSource);
@@ -120,7 +123,7 @@ export class AccessFiles {
       ...(path !== null && isClusterKey(credentials) ? { clusterKey: path } : {}),
       credentialsSource: `from ${credentialsSource.source}`,
     };
-    return { settings: this.#withLogin(path ?? credentials), targetFields };
+    return { settings: this.#settingsWithLogin(path ?? credentials), targetFields };
   }
 
   #readConfig(file: FileOption): DaemonConfig {
@@ -153,13 +156,16 @@ export class AccessFiles {
     const { credentials, config: configFile } = this.#context.options;
     if (credentials?.isFromFlag === true) return credentials;
     const { source = "", isFromFlag = false } = configFile ?? {};
-    const key = toSource(config?.clusterKey, `the cluster-key of ${source}`);
-    if (isFromFlag && key !== null) return key;
+    const configuredClusterKey = toCredentialsSource(
+      config?.clusterKey,
+      `the cluster-key of ${source}`,
+    );
+    if (isFromFlag && configuredClusterKey !== null) return configuredClusterKey;
     return (
       this.#credentialsFromEnvironment(cluster, config) ??
-      toSource(cluster?.keyPath, "the local cluster's key") ??
-      key ??
-      toSource(config?.tlsCa, `the tls-ca of ${source}`)
+      toCredentialsSource(cluster?.keyPath, "the local cluster's key") ??
+      configuredClusterKey ??
+      toCredentialsSource(config?.tlsCa, `the tls-ca of ${source}`)
     );
   }
 
@@ -169,7 +175,7 @@ export class AccessFiles {
     config: DaemonConfig | null,
   ): CredentialsSource | null {
     const { credentials, isClusterNameFromFlag, config: configFile } = this.#context.options;
-    const { clusterId } = targetDetails(cluster, config);
+    const { clusterId } = targetFieldsFrom(cluster, config);
     const isClusterChosenByFlag = isClusterNameFromFlag || configFile?.isFromFlag === true;
     if (credentials === null || clusterId === undefined || !isClusterChosenByFlag) {
       return credentials;
@@ -177,7 +183,7 @@ export class AccessFiles {
     return (loadCredentials(credentials).clusterId ?? clusterId) === clusterId ? credentials : null;
   }
 
-  #withLogin(credentials: ConnectionSettings["credentials"]): ConnectionSettings {
+  #settingsWithLogin(credentials: ConnectionSettings["credentials"]): ConnectionSettings {
     const { options, password } = this.#context;
     if (options.user === null || password === null) return { credentials };
     if (credentials === false) {
@@ -218,7 +224,7 @@ function configError({ source, path }: FileOption, problem: string, remedy?: str
 function readSettings(file: FileOption): Readonly<Record<string, unknown>> {
   let text: string;
   try {
-    text = decodeFile(readFileSync(withHome(file.path))) ?? "";
+    text = decodeFile(readFileSync(expandTilde(file.path))) ?? "";
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
     throw configError(file, FILE_PROBLEMS[code] ?? `it cannot be read (${code})`);
@@ -272,34 +278,35 @@ function parseMembers(file: FileOption, value: unknown): ConfiguredMember[] {
  */
 function readDaemonConfig(file: FileOption, environment: Environment): DaemonConfig {
   const settings = readSettings(file);
-  const variable = (key: string): string | null =>
+  const environmentOverride = (key: string): string | null =>
     environmentValue(environment, `QUORATED_${key.toUpperCase().replaceAll("-", "_")}`, String);
-  const text = (key: string): string | null => {
-    const value = variable(key) ?? settings[key] ?? null;
+  const textSetting = (key: string): string | null => {
+    const value = environmentOverride(key) ?? settings[key] ?? null;
     if (value === null || typeof value === "string") return value?.trim() ?? null;
     throw configError(file, `${key} is not text`);
   };
-  const path = (key: string): string | null => {
-    const value = text(key);
-    const base = variable(key) === null ? dirname(withHome(file.path)) : ".";
-    return value === null ? null : resolve(base, withHome(value));
+  const pathSetting = (key: string): string | null => {
+    const value = textSetting(key);
+    const base = environmentOverride(key) === null ? dirname(expandTilde(file.path)) : ".";
+    return value === null ? null : resolve(base, expandTilde(value));
   };
   const members = parseMembers(
     file,
-    variable("initial-cluster") ?? settings["initial-cluster"] ?? "",
+    environmentOverride("initial-cluster") ?? settings["initial-cluster"] ?? "",
   );
-  const ownAddress = members.length > 0 ? null : (text("advertise") ?? text("listen"));
+  const ownAddress =
+    members.length > 0 ? null : (textSetting("advertise") ?? textSetting("listen"));
   return {
-    clusterId: text("cluster-id"),
+    clusterId: textSetting("cluster-id"),
     members,
     isAutoJoin: /^(?:true|1)$/iu.test(
-      variable("auto-join") ?? String(settings["auto-join"] === true),
+      environmentOverride("auto-join") ?? String(settings["auto-join"] === true),
     ),
     endpoints:
       ownAddress === null
         ? members.map(({ address }) => address)
         : [parseConfigAddress(file, "advertise or listen", ownAddress)],
-    clusterKey: path("cluster-key"),
-    tlsCa: path("tls-ca"),
+    clusterKey: pathSetting("cluster-key"),
+    tlsCa: pathSetting("tls-ca"),
   };
 }

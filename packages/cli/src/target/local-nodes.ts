@@ -26,7 +26,7 @@ export const SELECTOR_HELP = "one or more of: a node name, leader, follower, ran
 export const LOCK_TIMEOUT_MS = 30_000;
 
 /** Acquires the cluster's lock, and prints a note if it has to wait for another command. */
-export function lock(
+export function acquireClusterLock(
   context: CommandContext,
   clusterName: string,
   signal: AbortSignal | null,
@@ -44,7 +44,7 @@ export function lock(
 }
 
 /** Lists the paths that a purge did not delete. */
-export function printKept({ printer }: CommandContext, paths: readonly string[]): void {
+export function printKeptPaths({ printer }: CommandContext, paths: readonly string[]): void {
   for (const path of paths) printer.line(`Kept ${path}: it may not belong to this cluster.`);
 }
 
@@ -52,7 +52,7 @@ export function printKept({ printer }: CommandContext, paths: readonly string[])
 export function targetOf(cluster: LocalCluster): Target {
   return {
     endpoints: cluster.nodes().map((node) => node.address),
-    rule: `the local cluster "${cluster.name}"`,
+    endpointsSource: `the local cluster "${cluster.name}"`,
     cluster,
     ...(cluster.keyPath === null ? {} : { credentialsSource: "from the local cluster's key" }),
   };
@@ -111,11 +111,11 @@ export function selectByLastRole(
   const roles = lastRoles(
     needsRoles(selectors) ? localNodes.filter(({ state }) => state === wantedState) : [],
   );
-  const order = [...roles.keys()];
+  const idsByPreference = [...roles.keys()];
   const nodes = localNodes.map(({ id, state }) => ({ id, state, role: roles.get(id) ?? null }));
   return selectNodes({
     selectors,
-    nodes: nodes.toSorted((a, b) => order.indexOf(a.id) - order.indexOf(b.id)),
+    nodes: nodes.toSorted((a, b) => idsByPreference.indexOf(a.id) - idsByPreference.indexOf(b.id)),
     eligibleStates: [wantedState],
     randomIndex: (count) => randomInt(Math.max(1, count)),
   });
@@ -145,13 +145,13 @@ export async function reportCatchUp(
   const catchUp = new CatchUpTracker();
   const nodesWithSupersededData = ({ nodes }: ClusterReport): NodeId[] =>
     nodes.filter(({ id, health }) => health === "replaced" && ids.includes(id)).map(({ id }) => id);
-  const check = (report: ClusterReport): ClusterReport | null =>
+  const reportIfFinished = (report: ClusterReport): ClusterReport | null =>
     nodesWithSupersededData(report).length > 0 ||
     (catchUp.isDone(report, ids) && monitor.hasObservedAll())
       ? report
       : null;
   const limits = { stallMs: options.timeoutMs, totalMs: null };
-  const { result } = await monitor.untilOrStalled(check, limits, signal);
+  const { result } = await monitor.untilOrStalled(reportIfFinished, limits, signal);
   const report = result ?? monitor.report();
   const [supersededId] = nodesWithSupersededData(report);
   if (supersededId !== undefined) {

@@ -11,7 +11,7 @@ export interface SelectableNode {
   readonly role: Role | null;
 }
 
-interface Selection {
+interface SelectionRequest {
   readonly selectors: readonly string[];
   readonly nodes: readonly SelectableNode[];
   /**
@@ -36,7 +36,7 @@ export function needsRoles(selectors: readonly string[]): boolean {
  * selector names by id: `random n1` selects two different nodes.
  * @throws CommandError `notFound` if a selector matches no node.
  */
-export function selectNodes(selection: Selection): NodeId[] {
+export function selectNodes(selection: SelectionRequest): NodeId[] {
   const chosen: NodeId[] = [];
   for (const selector of selection.selectors) {
     for (const id of resolveSelector(selector, selection, chosen)) {
@@ -48,7 +48,7 @@ export function selectNodes(selection: Selection): NodeId[] {
 
 function resolveSelector(
   selector: string,
-  selection: Selection,
+  selection: SelectionRequest,
   chosen: readonly NodeId[],
 ): NodeId[] {
   if (selection.nodes.some((node) => node.id === selector)) return [selector];
@@ -71,31 +71,31 @@ function resolveSelector(
       return firstWithRole(unselected, selector, selection.eligibleStates);
     case "random":
       return [
-        orNotFound(
+        idOrThrowNotFound(
           unselected[selection.randomIndex(unselected.length)],
           `no node is ${selection.eligibleStates[0]}`,
         ),
       ];
     default:
-      throw unknownNode(selector, selection.nodes);
+      throw unknownNodeError(selector, selection.nodes);
   }
 }
 
 function firstWithRole(
   nodes: readonly SelectableNode[],
   role: Role,
-  states: Selection["eligibleStates"],
+  states: SelectionRequest["eligibleStates"],
 ): NodeId[] {
   const found = nodes.find((node) => node.role === role);
-  const what = states.includes("running")
+  const notFoundMessage = states.includes("running")
     ? `no eligible node is currently a ${role}`
     : `no node that is ${states[0]} was a ${role}`;
-  return [orNotFound(found, what)];
+  return [idOrThrowNotFound(found, notFoundMessage)];
 }
 
-function orNotFound(node: SelectableNode | undefined, what: string): NodeId {
+function idOrThrowNotFound(node: SelectableNode | undefined, notFoundMessage: string): NodeId {
   if (node !== undefined) return node.id;
-  throw new CommandError("notFound", what, { try: ["quorate status", "quorate ps"] });
+  throw new CommandError("notFound", notFoundMessage, { try: ["quorate status", "quorate ps"] });
 }
 
 export function noFollowerError(): CommandError {
@@ -104,7 +104,7 @@ export function noFollowerError(): CommandError {
   });
 }
 
-function unknownNode(selector: string, nodes: readonly SelectableNode[]): CommandError {
+function unknownNodeError(selector: string, nodes: readonly SelectableNode[]): CommandError {
   const ids = nodes.map((node) => node.id);
   return new CommandError("notFound", `there is no node "${selector}"`, {
     why: [`name a node (${ids.join(", ")}) or a selector (${KEYWORDS.join(", ")})`],

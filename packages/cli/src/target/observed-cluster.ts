@@ -7,7 +7,7 @@ import type { ClusterReport, NodeReport } from "../cluster/health/report-types.t
 import {
   routeToNode,
   balancerOf,
-  connectToObserved,
+  reconnectToObservedNodes,
 } from "../cluster/observation/balanced-endpoint.ts";
 import { explainDenial, missingRoleError } from "../connection/denial.ts";
 import { isRedacted, statusOf } from "../cluster/health/node-health.ts";
@@ -15,7 +15,7 @@ import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 import type { CutOutcome, LinkCut, NodeAddress } from "../cluster/health/link-cuts.ts";
-import { requestEach, rulesAt } from "../cluster/health/link-cuts.ts";
+import { requestEach, linkFaultsForNode } from "../cluster/health/link-cuts.ts";
 import { noFollowerError } from "./node-selector.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
@@ -47,7 +47,7 @@ export async function observeTarget(
  * Like {@link observeTarget}, but fails if the user lacks permission to see injected faults. The
  * nodes would hide the faults, and the command would wrongly conclude that there are none.
  */
-export async function observeForFaults(context: CommandContext): Promise<ObservedCluster> {
+export async function observeTargetWithFaults(context: CommandContext): Promise<ObservedCluster> {
   const observed = await observeTarget(context);
   const statuses = observed.report.nodes.flatMap((node) => statusOf(node) ?? []);
   if (statuses.some(isRedacted)) throw missingRoleError("fault injection", "faults");
@@ -70,13 +70,13 @@ export function resolveMembers(
   const explicitIds = names.map(
     (name) => idOfName(name, ids) ?? (name === "leader" ? report.leader?.id : undefined),
   );
-  const taken = new Set(explicitIds);
+  const selectedIds = new Set(explicitIds);
   return names.map((name, at) => {
     const unselected = report.nodes.filter(
-      ({ id, role }) => role !== null && ids.includes(id) && !taken.has(id),
+      ({ id, role }) => role !== null && ids.includes(id) && !selectedIds.has(id),
     );
     const id = explicitIds[at] ?? pickMember(name, unselected, ids);
-    taken.add(id);
+    selectedIds.add(id);
     return id;
   });
 }
@@ -84,9 +84,9 @@ export function resolveMembers(
 /** A member that joined through `auto-join` has an id such as `n3.4fa21c`, and can be named as `n3`. */
 function idOfName(name: string, ids: readonly NodeId[]): NodeId | undefined {
   if (ids.includes(name)) return name;
-  const named = ids.filter((id) => nameOfMember(id) === name);
-  if (named.length <= 1) return named[0];
-  throw new CommandError("usage", `"${name}" names several members: ${named.join(", ")}`, {
+  const matchingIds = ids.filter((id) => nameOfMember(id) === name);
+  if (matchingIds.length <= 1) return matchingIds[0];
+  throw new CommandError("usage", `"${name}" names several members: ${matchingIds.join(", ")}`, {
     try: ["use the full id", "quorate member list"],
   });
 }
@@ -109,8 +109,8 @@ function pickMember(
   }[name];
   if (picked !== undefined) return picked.id;
   if (name === "follower" && ids.length === 1) throw noFollowerError();
-  const what = name === "random" ? "reachable" : `a ${name}`;
-  throw new CommandError("notFound", `no eligible node is currently ${what}`, {
+  const wantedState = name === "random" ? "reachable" : `a ${name}`;
+  throw new CommandError("notFound", `no eligible node is currently ${wantedState}`, {
     try: ["quorate status", "quorate why"],
   });
 }
@@ -148,7 +148,7 @@ export async function createNodeClient(
     timeoutMs: Math.min(timeoutMaxMs, context.options.timeoutMs),
   });
   try {
-    await connectToObserved(client, report.nodes);
+    await reconnectToObservedNodes(client, report.nodes);
   } catch (error) {
     await client.close();
     throw error;
@@ -171,11 +171,11 @@ export async function sendToNodes(
 ): Promise<CutOutcome[]> {
   await using client = await createNodeClient(observed);
   const reports = reportsOf(observed, nodes);
-  const direct = reports.filter((node) => balancerOf(node) === null);
-  const outcomes = await requestEach(direct, (node) => send(client, node));
+  const directlyReachable = reports.filter((node) => balancerOf(node) === null);
+  const outcomes = await requestEach(directlyReachable, (node) => send(client, node));
   // Nodes behind a load balancer are contacted one at a time, because the client has only one
   // connection to the balancer.
-  for (const node of reports.filter((report) => !direct.includes(report))) {
+  for (const node of reports.filter((report) => !directlyReachable.includes(report))) {
     const connectAndSend = async (): Promise<unknown> =>
       send(client, { id: node.id, address: await routeToNode(client, node) });
     outcomes.push(...(await requestEach([node], connectAndSend)));
@@ -191,7 +191,7 @@ export function sendCuts(
   ttlMs: number,
 ): Promise<CutOutcome[]> {
   return sendToNodes(observed, nodes, (client, { id, address }) =>
-    client.setFaults(address, rulesAt(id, cuts), ttlMs),
+    client.setFaults(address, linkFaultsForNode(id, cuts), ttlMs),
   );
 }
 

@@ -32,7 +32,7 @@ interface FailureHandling {
   /** Whether the request itself is the cause, and not the cluster's health. */
   readonly isCausedByRequest: boolean;
   /** Suggested next steps. */
-  readonly try?: readonly string[];
+  readonly remedies?: readonly string[];
 }
 
 const DEPENDS_ON_OUTCOME: FailureHandling = { exitReason: null, isCausedByRequest: false };
@@ -47,36 +47,36 @@ const HANDLING_BY_CODE: Readonly<Record<RequestError["code"], FailureHandling>> 
   leadershipLost: DEPENDS_ON_OUTCOME,
   proposalDropped: DEPENDS_ON_OUTCOME,
   transferring: DEPENDS_ON_OUTCOME,
-  overloaded: { ...DEPENDS_ON_OUTCOME, try: ["retry later, or with a longer --timeout"] },
+  overloaded: { ...DEPENDS_ON_OUTCOME, remedies: ["retry later, or with a longer --timeout"] },
   tooLarge: BAD_REQUEST,
   invalid: BAD_REQUEST,
   stopping: DEPENDS_ON_OUTCOME,
-  transferFailed: { ...REJECTED, try: ["quorate member list"] },
-  conditionFailed: { ...CONDITION_FALSE, try: ["quorate get KEY -o json"] },
+  transferFailed: { ...REJECTED, remedies: ["quorate member list"] },
+  conditionFailed: { ...CONDITION_FALSE, remedies: ["quorate get KEY -o json"] },
   sessionExpired: DEPENDS_ON_OUTCOME,
   behind: DEPENDS_ON_OUTCOME,
-  tooStale: { ...DEPENDS_ON_OUTCOME, try: ["quorate get KEY   (linearizable)"] },
-  changeInProgress: { ...REJECTED, try: ["quorate member list", "quorate status"] },
-  notReady: { ...REJECTED, try: ["quorate status --wait leader"] },
-  conflict: { ...CONDITION_FALSE, try: ["quorate member list"] },
-  quorumAtRisk: { ...REJECTED, try: ["quorate status", "retry with --force"] },
-  storageFull: { ...REJECTED, try: ["quorate status", "df -h"] },
+  tooStale: { ...DEPENDS_ON_OUTCOME, remedies: ["quorate get KEY   (linearizable)"] },
+  changeInProgress: { ...REJECTED, remedies: ["quorate member list", "quorate status"] },
+  notReady: { ...REJECTED, remedies: ["quorate status --wait leader"] },
+  conflict: { ...CONDITION_FALSE, remedies: ["quorate member list"] },
+  quorumAtRisk: { ...REJECTED, remedies: ["quorate status", "retry with --force"] },
+  storageFull: { ...REJECTED, remedies: ["quorate status", "df -h"] },
   notMember: REJECTED,
   faultsNotAllowed: {
     ...REJECTED,
-    try: ["start the nodes with --allow-faults", "quorate up   (a local cluster)"],
+    remedies: ["start the nodes with --allow-faults", "quorate up   (a local cluster)"],
   },
   compacted: BAD_REQUEST,
   futureRevision: BAD_REQUEST,
   keyNotFound: NOT_FOUND,
-  leaseNotFound: { ...NOT_FOUND, try: ["quorate lease list"] },
+  leaseNotFound: { ...NOT_FOUND, remedies: ["quorate lease list"] },
   leaseExists: BAD_REQUEST,
   leaseTtlTooLarge: BAD_REQUEST,
   tooManyOperations: BAD_REQUEST,
   duplicateKey: BAD_REQUEST,
   notUpgraded: {
     ...REJECTED,
-    try: ["quorate status   (shows mixed versions and an unfinished upgrade)"],
+    remedies: ["quorate status   (shows mixed versions and an unfinished upgrade)"],
   },
   unauthenticated: DEPENDS_ON_OUTCOME,
   permissionDenied: DEPENDS_ON_OUTCOME,
@@ -93,20 +93,24 @@ const HANDLING_BY_CODE: Readonly<Record<RequestError["code"], FailureHandling>> 
   historyChanged: DEPENDS_ON_OUTCOME,
   mixedClusters: {
     ...BAD_REQUEST,
-    try: ["quorate --endpoints ADDRESS status   (for each address)"],
+    remedies: ["quorate --endpoints ADDRESS status   (for each address)"],
   },
   invalidValue: DEPENDS_ON_OUTCOME,
   untrustedNode: DEPENDS_ON_OUTCOME,
 };
 
 /** Suggested next steps for specific error reasons. They replace those of the error's code. */
-const REMEDIES: { readonly [Reason in ErrorReason]?: readonly string[] } = {
+const REMEDIES_BY_REASON: { readonly [Reason in ErrorReason]?: readonly string[] } = {
   storeQuota: ["quorate del PREFIX --prefix"],
   tooManyLeases: ["quorate lease list", "quorate lease revoke ID"],
 };
 
 function remediesOf({ code, reason }: RequestError): readonly string[] {
-  return (reason === undefined ? undefined : REMEDIES[reason]) ?? HANDLING_BY_CODE[code].try ?? [];
+  return (
+    (reason === undefined ? undefined : REMEDIES_BY_REASON[reason]) ??
+    HANDLING_BY_CODE[code].remedies ??
+    []
+  );
 }
 
 /** Whether the state of the other nodes has nothing to do with the failure. */
@@ -145,37 +149,43 @@ function wasHandshakeRefused(error: RequestError): boolean {
 
 /** The `why:` lines for an unreachable cluster, one per endpoint. */
 function describeAttempts(error: RequestError): string[] {
-  const facts = new Map<string, string>();
+  const lineByEndpoint = new Map<string, string>();
   for (const attempt of error.attempts) {
     const { endpoint, error: cause } = attempt;
     const text = cause instanceof ConnectionError ? cause.message : `${endpoint}: ${cause.message}`;
-    facts.set(endpoint, text);
+    lineByEndpoint.set(endpoint, text);
   }
-  return [...facts.values()];
+  return [...lineByEndpoint.values()];
 }
 
-function failureMessage(reason: ExitReason, failed: FailedRequest, report: ClusterReport): string {
-  const waited = `waited ${formatDuration(failed.tookMs)}`;
+function failureMessage(
+  reason: ExitReason,
+  failedRequest: FailedRequest,
+  report: ClusterReport,
+): string {
+  const waited = `waited ${formatDuration(failedRequest.tookMs)}`;
   const { up, size, quorum } = report;
   switch (reason) {
     case "unreachable":
-      return `no node can be reached at ${failed.target.endpoints.join(", ")}`;
+      return `no node can be reached at ${failedRequest.target.endpoints.join(", ")}`;
     case "outcomeUnknown":
       return `the outcome is unknown: the request was sent and not confirmed (${waited})`;
     case "notApplied":
       // A stale read needs no leader, so the node's own message explains it best.
-      if (failed.error.code === "behind") return failed.error.message;
+      if (failedRequest.error.code === "behind") return failedRequest.error.message;
       // A follower can be overloaded too, for example by backup requests. So do not blame a missing
       // leader, as the messages below do.
-      if (failed.error.code === "overloaded") return `${failed.error.message} (${waited})`;
+      if (failedRequest.error.code === "overloaded") {
+        return `${failedRequest.error.message} (${waited})`;
+      }
       if (isRecovering(report.nodes)) return `a recovery has not finished (${waited})`;
       if (report.health === "waiting") return `the nodes have no data yet (${waited})`;
       if (report.health === "unreachable") return `no node has replied (${waited})`;
       return up < quorum
         ? `no leader: ${up} of ${size} nodes answer, ${quorum} ${quorum === 1 ? "is" : "are"} needed to commit (${waited})`
-        : `no leader accepted the request (${waited}): ${failed.error.message}`;
+        : `no leader accepted the request (${waited}): ${failedRequest.error.message}`;
     default:
-      return failed.error.message;
+      return failedRequest.error.message;
   }
 }
 
@@ -183,24 +193,25 @@ function failureMessage(reason: ExitReason, failed: FailedRequest, report: Clust
  * Explains a failed request: which nodes are missing, and how to bring them back. Queries the nodes
  * again, so that the explanation reflects their current state.
  */
-export async function explainFailure(failed: FailedRequest): Promise<CommandError> {
-  const { error, target } = failed;
-  const denied = explainDenial(error, target);
-  if (denied !== null) return denied;
-  const reason = exitReasonOf(error, failed.isWrite);
+export async function explainFailure(failedRequest: FailedRequest): Promise<CommandError> {
+  const { error, target } = failedRequest;
+  const denialError = explainDenial(error, target);
+  if (denialError !== null) return denialError;
+  const reason = exitReasonOf(error, failedRequest.isWrite);
   if (isCausedByRequest(error)) {
     return new CommandError(reason, error.message, { try: remediesOf(error), cause: error });
   }
   const report = await observeCluster(target, DIAGNOSIS_TIMEOUT_MS);
-  const missing = describeMissing(report.nodes);
+  const missingNodesLine = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
   const showsAttempts = target.cluster === null || wasHandshakeRefused(error);
-  const attempts = error.code === "unreachable" && showsAttempts ? describeAttempts(error) : [];
-  const facts = [
-    // `missing` and `attempts` would describe the same nodes, so only one of them is shown.
-    ...(missing === null || attempts.length > 0 ? [] : [missing]),
-    ...attempts,
-    ...(isUnreachable ? [`endpoints: ${target.rule}`] : []),
+  const attemptLines = error.code === "unreachable" && showsAttempts ? describeAttempts(error) : [];
+  const whyLines = [
+    // `missingNodesLine` and `attemptLines` would describe the same nodes, so only one of them is
+    // shown.
+    ...(missingNodesLine === null || attemptLines.length > 0 ? [] : [missingNodesLine]),
+    ...attemptLines,
+    ...(isUnreachable ? [`endpoints: ${target.endpointsSource}`] : []),
     ...(reason === "outcomeUnknown"
       ? ["the write may still be applied: read the current state before you retry"]
       : []),
@@ -213,8 +224,8 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   ];
   const statusCommands =
     reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];
-  return new CommandError(reason, failureMessage(reason, failed, report), {
-    why: facts,
+  return new CommandError(reason, failureMessage(reason, failedRequest, report), {
+    why: whyLines,
     try: [...repairs, ...statusCommands],
     cause: error,
   });

@@ -48,7 +48,7 @@ export async function sendRequestTo<T>(
 }
 
 function traceAttempts(context: CommandContext, target: Target, error: RequestError): void {
-  context.printer.trace(`${error.code} (${error.outcome}), endpoints: ${target.rule}`);
+  context.printer.trace(`${error.code} (${error.outcome}), endpoints: ${target.endpointsSource}`);
   for (const attempt of error.attempts) {
     context.printer.trace(`${attempt.endpoint}: ${attempt.error.message}`);
   }

@@ -46,7 +46,7 @@ function isRunning(cluster: LocalCluster): boolean {
   return cluster.nodes().some((node) => node.state !== "down");
 }
 
-function openNamed(context: CommandContext, name: string): LocalCluster {
+function openClusterByName(context: CommandContext, name: string): LocalCluster {
   addClusterNameToHints(context, name);
   const cluster = LocalCluster.open(context.stateRoot, name);
   if (cluster !== null) return cluster;
@@ -70,9 +70,9 @@ function openNamed(context: CommandContext, name: string): LocalCluster {
  * @throws CommandError `notFound` for an unknown name, `usage` if there are several candidates,
  * `failed` if the only one is unreadable.
  */
-export function findClusterFolder(context: CommandContext): LocalCluster | null {
+export function findLocalClusterOrCopy(context: CommandContext): LocalCluster | null {
   const { clusterName } = context.options;
-  if (clusterName !== null) return openNamed(context, clusterName);
+  if (clusterName !== null) return openClusterByName(context, clusterName);
   const { clusters, unreadable } = openAllClusters(context.stateRoot);
   // Prefer an original to a backup copy.
   const originals = clusters.filter((cluster) => cluster.location.kind !== "copy");
@@ -93,14 +93,14 @@ export function findClusterFolder(context: CommandContext): LocalCluster | null 
 }
 
 /**
- * The local cluster that a command acts on, chosen by {@link findClusterFolder}.
+ * The local cluster that a command acts on, chosen by {@link findLocalClusterOrCopy}.
  *
  * @throws CommandError `localConflict` for a copy, because its nodes have the original's addresses.
  */
 function findLocalCluster(context: CommandContext): LocalCluster | null {
-  const cluster = findClusterFolder(context);
-  cluster?.rejectCopy();
-  if (cluster !== null) connectAsOwner(cluster);
+  const cluster = findLocalClusterOrCopy(context);
+  cluster?.throwIfCopy();
+  if (cluster !== null) useLocalAdminCredentials(cluster);
   return cluster;
 }
 
@@ -108,7 +108,7 @@ function findLocalCluster(context: CommandContext): LocalCluster | null {
  * Makes the command connect with the local cluster's key, ignoring any other credentials. A user
  * who controls the cluster's processes counts as the cluster's admin.
  */
-export function connectAsOwner({ keyPath, file }: LocalCluster): void {
+export function useLocalAdminCredentials({ keyPath, file }: LocalCluster): void {
   if (file.slow === true) markClusterSlow();
   setConnectionSettings({ credentials: keyPath ?? false });
 }
@@ -129,7 +129,7 @@ function localTarget(cluster: LocalCluster): Target {
   return {
     // Down or paused nodes cannot reply, so querying them would only waste time.
     endpoints: runningAddresses ?? cluster.file.nodes.map((node) => addressOf(node)),
-    rule: `the local cluster "${cluster.name}"`,
+    endpointsSource: `the local cluster "${cluster.name}"`,
     cluster,
   };
 }
@@ -142,7 +142,7 @@ function localTarget(cluster: LocalCluster): Target {
 export function resolveTarget(context: CommandContext): Target {
   const files = new AccessFiles(context);
   const target = chooseTarget(context, files);
-  context.printer.trace(`endpoints ${target.endpoints.join(",")}: ${target.rule}`);
+  context.printer.trace(`endpoints ${target.endpoints.join(",")}: ${target.endpointsSource}`);
   const { settings, targetFields } = files.accessTo(target.cluster);
   if (targetFields.credentialsSource !== undefined) {
     context.printer.trace(`credentials: ${targetFields.credentialsSource}`);
@@ -153,7 +153,7 @@ export function resolveTarget(context: CommandContext): Target {
 
 function chooseTarget(context: CommandContext, files: AccessFiles): Target {
   const { endpoints, isClusterNameFromFlag } = context.options;
-  if (endpoints !== null) return { endpoints, rule: "from --endpoints", cluster: null };
+  if (endpoints !== null) return { endpoints, endpointsSource: "from --endpoints", cluster: null };
   const configuredTarget = isClusterNameFromFlag
     ? null
     : (files.endpoints("flags") ?? endpointsInEnvironment(context) ?? files.endpoints("variables"));
@@ -162,15 +162,18 @@ function chooseTarget(context: CommandContext, files: AccessFiles): Target {
   if (cluster !== null) return localTarget(cluster);
   return {
     endpoints: [DEFAULT_ENDPOINT],
-    rule: DEFAULT_ENDPOINT_SOURCE,
+    endpointsSource: DEFAULT_ENDPOINT_SOURCE,
     cluster: null,
   };
 }
 
 function endpointsInEnvironment({
   environment,
-}: CommandContext): Pick<Target, "endpoints" | "rule"> | null {
+}: CommandContext): Pick<Target, "endpoints" | "endpointsSource"> | null {
   const text = environment["QUORATE_ENDPOINTS"] ?? "";
   if (text.trim() === "") return null;
-  return { endpoints: parseEndpoints(text, "QUORATE_ENDPOINTS"), rule: "from QUORATE_ENDPOINTS" };
+  return {
+    endpoints: parseEndpoints(text, "QUORATE_ENDPOINTS"),
+    endpointsSource: "from QUORATE_ENDPOINTS",
+  };
 }

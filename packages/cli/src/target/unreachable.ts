@@ -12,8 +12,8 @@ export const DEFAULT_ENDPOINT_SOURCE =
   "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
 
 /** Suggestions for a new user, who has probably not started a cluster yet. */
-export function newUserSuggestions({ rule }: Target): string[] {
-  return rule === DEFAULT_ENDPOINT_SOURCE ? ["quorate up"] : [];
+export function newUserSuggestions({ endpointsSource }: Target): string[] {
+  return endpointsSource === DEFAULT_ENDPOINT_SOURCE ? ["quorate up"] : [];
 }
 
 /**
@@ -33,7 +33,7 @@ export function throwIfDenied(target: Target, report: ClusterReport): void {
   if (denied !== null) throw denied;
 }
 
-export function hasDenied({ answer }: NodeReport): boolean {
+export function hasDeniedAccess({ answer }: NodeReport): boolean {
   return answer.kind === "unreachable" && answer.denial !== undefined;
 }
 
@@ -47,10 +47,10 @@ export function noReplyError(target: Target, report: ClusterReport): CommandErro
     const why = nodesWithoutData.map(({ name, text }) => `${name} ${text}`);
     return new CommandError("unreachable", "no member answers", { why, try: ["quorate status"] });
   }
-  const isLocal = target.cluster !== null || target.rule === DEFAULT_ENDPOINT_SOURCE;
+  const isLocal = target.cluster !== null || target.endpointsSource === DEFAULT_ENDPOINT_SOURCE;
   const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
   return new CommandError("unreachable", "no node answers", {
-    why: [`endpoints: ${target.rule}`],
+    why: [`endpoints: ${target.endpointsSource}`],
     try: [...repairCommands(nodes), ...newUserSuggestions(target), check],
   });
 }

@@ -4,7 +4,7 @@ import { ConnectionError } from "@quorate/wire/net";
 import type { QuorateClient } from "@quorate/client/lib";
 
 import { cutsBetween, setCuts } from "../cluster/health/link-cuts.ts";
-import { POLL_MS, SEE_THE_LOG, START_TIMEOUT_MS, type TestDaemon } from "./test-daemon.ts";
+import { POLL_MS, ENABLE_LOGS_HINT, START_TIMEOUT_MS, type TestDaemon } from "./test-daemon.ts";
 
 const LEADER_TIMEOUT_MS = 30_000;
 const STATUS_TIMEOUT_MS = 1000;
@@ -36,7 +36,7 @@ export class ClusterFaults {
     const deadlineMs = performance.now() + timeoutMs;
     for (;;) {
       const replies = await Promise.all(
-        this.#running().map(({ address }) =>
+        this.#runningDaemons().map(({ address }) =>
           this.#client.status(address, { timeoutMs: STATUS_TIMEOUT_MS }).catch(() => []),
         ),
       );
@@ -44,44 +44,44 @@ export class ClusterFaults {
       const leader = statuses.find((status) => this.#isActiveLeader(status, statuses));
       if (leader !== undefined) return leader.nodeId;
       if (performance.now() >= deadlineMs) {
-        throw new Error(`no leader after ${timeoutMs} ms. ${this.#remedies()}`);
+        throw new Error(`no leader after ${timeoutMs} ms. ${this.#noLeaderAdvice()}`);
       }
       await sleep(POLL_MS);
     }
   }
 
-  async kill(node: string): Promise<string> {
-    const daemon = await this.#resolveDaemon(node);
-    await daemon.end("SIGKILL");
+  async kill(idOrRole: string): Promise<string> {
+    const daemon = await this.#resolveDaemon(idOrRole);
+    await daemon.terminate("SIGKILL");
     return daemon.id;
   }
 
-  async shutDown(node: string): Promise<void> {
-    await (await this.#resolveDaemon(node)).shutDown();
+  async shutDown(idOrRole: string): Promise<void> {
+    await (await this.#resolveDaemon(idOrRole)).shutDown();
   }
 
-  async restart(node: string): Promise<string> {
-    const daemon = await this.#resolveDaemon(node);
+  async restart(idOrRole: string): Promise<string> {
+    const daemon = await this.#resolveDaemon(idOrRole);
     await daemon.shutDown();
     await daemon.start(this.#client);
     await this.#applyPartition([daemon]);
     return daemon.id;
   }
 
-  async pause(node: string): Promise<string> {
-    const daemon = await this.#resolveDaemon(node);
+  async pause(idOrRole: string): Promise<string> {
+    const daemon = await this.#resolveDaemon(idOrRole);
     daemon.setPaused(true);
     return daemon.id;
   }
 
-  async resume(node: string): Promise<string> {
-    if (ROLES.includes(node)) {
+  async resume(idOrRole: string): Promise<string> {
+    if (ROLES.includes(idOrRole)) {
       const paused = this.#daemons.filter(({ state }) => state === "paused").map(({ id }) => id);
       throw new Error(
         `a paused node has no role: pass resume() the id that pause() resolved with (paused: ${paused.length > 0 ? paused.join(", ") : "none"})`,
       );
     }
-    const daemon = await this.#resolveDaemon(node);
+    const daemon = await this.#resolveDaemon(idOrRole);
     daemon.setPaused(false);
     // Tell the node again which links to block, because the partition may have changed while it was
     // paused.
@@ -92,10 +92,10 @@ export class ClusterFaults {
   async partition(...nodes: readonly string[]): Promise<string[]> {
     const side = [...nodes];
     // Followers are chosen last, from the nodes that no other argument names.
-    for (const isFollower of [false, true]) {
-      for (const [at, node] of nodes.entries()) {
-        if ((node === "follower") === isFollower) {
-          side[at] = (await this.#resolveDaemon(node, side)).id;
+    for (const isFollowerPass of [false, true]) {
+      for (const [at, idOrRole] of nodes.entries()) {
+        if ((idOrRole === "follower") === isFollowerPass) {
+          side[at] = (await this.#resolveDaemon(idOrRole, side)).id;
         }
       }
     }
@@ -105,16 +105,16 @@ export class ClusterFaults {
       );
     }
     this.#partitionSide = [...new Set(side)];
-    await this.#applyPartition(this.#running());
+    await this.#applyPartition(this.#runningDaemons());
     return side;
   }
 
   async heal(): Promise<void> {
     this.#partitionSide = [];
-    await this.#applyPartition(this.#running());
+    await this.#applyPartition(this.#runningDaemons());
   }
 
-  #running(): TestDaemon[] {
+  #runningDaemons(): TestDaemon[] {
     return this.#daemons.filter(({ state }) => state === "running");
   }
 
@@ -143,34 +143,35 @@ export class ClusterFaults {
 
   /**
    * Resolves a node id, `leader` or `follower` to its daemon. `follower` picks a running node that
-   * is on the leader's side of any partition and is not in `taken`.
+   * is on the leader's side of any partition and is not in `excludedIds`.
    */
-  async #resolveDaemon(node: string, taken: readonly string[] = []): Promise<TestDaemon> {
-    const id = ROLES.includes(node) ? await this.leader() : node;
+  async #resolveDaemon(idOrRole: string, excludedIds: readonly string[] = []): Promise<TestDaemon> {
+    const id = ROLES.includes(idOrRole) ? await this.leader() : idOrRole;
     const found =
-      node === "follower"
-        ? this.#running().find(
-            (one) => one.id !== id && !taken.includes(one.id) && this.#areConnected(one.id, id),
+      idOrRole === "follower"
+        ? this.#runningDaemons().find(
+            (one) =>
+              one.id !== id && !excludedIds.includes(one.id) && this.#areConnected(one.id, id),
           )
         : this.#daemons.find((one) => one.id === id);
     if (found !== undefined) return found;
     const ids = this.#daemons.map((one) => one.id).join(", ");
     throw new Error(
-      node === "follower"
+      idOrRole === "follower"
         ? `no follower is left to choose: name one of ${ids}`
-        : `${JSON.stringify(node)} is not a node: name one of ${ids}, or leader or follower`,
+        : `${JSON.stringify(idOrRole)} is not a node: name one of ${ids}, or leader or follower`,
     );
   }
 
   async #applyPartition(daemons: readonly TestDaemon[]): Promise<void> {
-    const rest = this.#daemons
+    const otherSide = this.#daemons
       .map(({ id }) => id)
       .filter((id) => !this.#partitionSide.includes(id));
-    const cuts = cutsBetween([this.#partitionSide, rest]);
+    const blockedLinks = cutsBetween([this.#partitionSide, otherSide]);
     const deadlineMs = performance.now() + START_TIMEOUT_MS;
     const send = async (daemon: TestDaemon): Promise<void> => {
       for (;;) {
-        const [outcome] = await setCuts(this.#client, [daemon], cuts, FAULTS_TTL_MAX_MS);
+        const [outcome] = await setCuts(this.#client, [daemon], blockedLinks, FAULTS_TTL_MAX_MS);
         const error = outcome?.error ?? null;
         if (error === null) return;
         // Retry on connection errors. For a request to one specific node, the client makes only one
@@ -180,7 +181,7 @@ export class ClusterFaults {
         );
         if (!isConnectionFailure || daemon.state !== "running" || performance.now() > deadlineMs) {
           throw new Error(
-            `${daemon.id} did not confirm the state of its links (${error.message}). ${SEE_THE_LOG}`,
+            `${daemon.id} did not confirm the state of its links (${error.message}). ${ENABLE_LOGS_HINT}`,
           );
         }
         await sleep(POLL_MS);
@@ -192,12 +193,12 @@ export class ClusterFaults {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  #remedies(): string {
+  #noLeaderAdvice(): string {
     const remedies = this.#daemons.flatMap(({ id, state }) =>
       state === "running" ? [] : [`${state === "down" ? "restart" : "resume"}("${id}")`],
     );
     if (this.#partitionSide.length > 0) remedies.push("heal()");
-    if (remedies.length === 0) return SEE_THE_LOG;
+    if (remedies.length === 0) return ENABLE_LOGS_HINT;
     return `A majority must be running and connected. Try ${remedies.join(", ")}`;
   }
 }

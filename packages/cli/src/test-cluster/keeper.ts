@@ -27,46 +27,50 @@ import { START_TIMEOUT_MS, TestDaemon } from "./test-daemon.ts";
 
 const testSocket = new Socket({ fd: 3, allowHalfOpen: true });
 const send = (reply: KeeperReply): void => void testSocket.write(`${JSON.stringify(reply)}\n`);
-for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, cleanUp);
+for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, cleanUpAndExit);
 const folder = mkdtempSync(join(tmpdir(), "quorate-cluster-"));
 let faults: ClusterFaults;
-let queue: Promise<unknown> = Promise.resolve();
+let previousCall: Promise<unknown> = Promise.resolve();
 
 send({ folder });
-testSocket.on("error", cleanUp);
+testSocket.on("error", cleanUpAndExit);
 createInterface({ input: testSocket })
-  .on("error", cleanUp)
-  .on("close", cleanUp)
+  .on("error", cleanUpAndExit)
+  .on("close", cleanUpAndExit)
   .on("line", (line) => {
     const request = JSON.parse(line) as KeeperRequest;
     const { id, method } = request;
-    const done = queue.then(() => run(request));
+    const callResult = previousCall.then(() => handleRequest(request));
     // Calls run one after another, except that a `leader` call does not hold up later calls. It
     // waits until a leader is elected, and that may first need a later call to restart a node or
     // heal the network.
-    if (method !== "leader") queue = done.catch(() => undefined);
-    done.then(
+    if (method !== "leader") previousCall = callResult.catch(() => undefined);
+    callResult.then(
       (result) => send({ id, result }),
       (error: Error) => send({ id, error: error.message }),
     );
   });
 
-async function run({ method, args }: KeeperRequest): Promise<unknown> {
+async function handleRequest({ method, args }: KeeperRequest): Promise<unknown> {
   if (method !== "start") return await faults[method as "kill"](...(args as [string]));
   return await start(args[0] as ClusterPlan);
 }
 
-function cleanUp(): void {
+function cleanUpAndExit(): void {
   void TestDaemon.killAll().then(() => {
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
     process.exit(0);
   });
 }
 
-/** Starts daemons in `folder`, and waits for a leader. Their ports stay claimed until this process exits. */
+/**
+ * Starts daemons in `folder`, and waits for a leader. Their ports stay claimed until this process
+ * exits.
+ */
 async function start(plan: ClusterPlan): Promise<KeptCluster> {
-  const { size, restoreFrom, settings: given = {} } = plan;
-  const clusterId = typeof given["cluster-id"] === "string" ? given["cluster-id"] : "quorate";
+  const { size, restoreFrom, settings: userSettings = {} } = plan;
+  const clusterId =
+    typeof userSettings["cluster-id"] === "string" ? userSettings["cluster-id"] : "quorate";
   const credentials = plan.secure === true && (await createKey(clusterId));
   const addresses = (await claimPorts(2 * size)).ports.map((port) => `127.0.0.1:${port}`);
   const nodes = addresses.slice(0, size).map((address, at) => ({
@@ -75,8 +79,8 @@ async function start(plan: ClusterPlan): Promise<KeptCluster> {
     etcdAddress: plan.etcd === true ? (addresses[size + at] ?? null) : null,
   }));
   const settings: Record<string, unknown> = {
-    "log-level": given["log-file"] === undefined ? "silent" : "info",
-    ...given,
+    "log-level": userSettings["log-file"] === undefined ? "silent" : "info",
+    ...userSettings,
     ...(credentials === false ? {} : { "cluster-key": credentials, secure: true }),
     ...(restoreFrom === undefined ? {} : { "auto-join": true }),
     "allow-faults": true,

@@ -19,7 +19,7 @@ export class TestDaemon extends ChildDaemon {
   /** Kills every daemon of this process, and lets none start again. */
   static async killAll(): Promise<void> {
     TestDaemon.#isStopped = true;
-    await Promise.all(TestDaemon.#instances.map((daemon) => daemon.end("SIGKILL")));
+    await Promise.all(TestDaemon.#instances.map((daemon) => daemon.terminate("SIGKILL")));
   }
 
   readonly address: string;
@@ -47,8 +47,8 @@ export class TestDaemon extends ChildDaemon {
       if (!this.isRunning) throw new Error(this.#exitMessage);
       if (!(status instanceof Error)) break;
       if (performance.now() > deadlineMs) {
-        await this.end("SIGKILL");
-        throw new Error(`${this.id} did not start (${status.message}). ${SEE_THE_LOG}`);
+        await this.terminate("SIGKILL");
+        throw new Error(`${this.id} did not start (${status.message}). ${ENABLE_LOGS_HINT}`);
       }
       await sleep(POLL_MS);
     }
@@ -57,8 +57,8 @@ export class TestDaemon extends ChildDaemon {
 
   /** Sends SIGTERM, and SIGKILL if that takes too long. */
   async shutDown(): Promise<void> {
-    const timer = setTimeout(() => void this.end(), SHUTDOWN_TIMEOUT_MS);
-    await this.end("SIGTERM");
+    const timer = setTimeout(() => void this.terminate(), SHUTDOWN_TIMEOUT_MS);
+    await this.terminate("SIGTERM");
     clearTimeout(timer);
   }
 
@@ -79,14 +79,14 @@ export class TestDaemon extends ChildDaemon {
     this.spawn([...childDaemonProgram(), ...flags], {
       env: daemonEnvironment(),
       stdio: ["ignore", "inherit", "pipe", "ipc"],
-      onError: (text) => (stderr += text),
-      onEnd: (end, isExpected) => {
-        const ending = typeof end === "number" ? "exited with code" : "was killed by";
-        this.#exitMessage = `${this.id} ${ending} ${end}. ${stderr === "" ? SEE_THE_LOG : stderr.trim()}`;
+      onErrorOutput: (text) => (stderr += text),
+      onExit: (codeOrSignal, isExpected) => {
+        const exitPhrase = typeof codeOrSignal === "number" ? "exited with code" : "was killed by";
+        this.#exitMessage = `${this.id} ${exitPhrase} ${codeOrSignal}. ${stderr === "" ? ENABLE_LOGS_HINT : stderr.trim()}`;
         if (!isExpected) this.onFailure(this.#exitMessage);
       },
     });
   }
 }
 
-export const SEE_THE_LOG = 'To see the nodes\' logs, pass settings: { "log-level": "info" }';
+export const ENABLE_LOGS_HINT = 'To see the nodes\' logs, pass settings: { "log-level": "info" }';

@@ -3,7 +3,7 @@
  * line without `=` to the next name, and drops the rest of a value after `#` or `\"`.
  */
 import type { DecodedKeys } from "./import-formats.ts";
-import { invalidAt, type NumberedKey } from "./read-keys.ts";
+import { invalidInputError, type KeyWithLineNumber } from "./read-keys.ts";
 import { validatedKeyLine, InvalidLineError } from "./record-line.ts";
 
 /** The start of an assignment, up to its `=`. */
@@ -14,7 +14,7 @@ const BLANK_OR_COMMENT = /^\s*(?:#.*)?$/su;
  * For each quote character, a pattern that matches the text up to the closing quote. Only double
  * quotes allow escapes.
  */
-const QUOTED: Readonly<Record<string, RegExp>> = {
+const QUOTED_TEXT_PATTERNS: Readonly<Record<string, RegExp>> = {
   '"': /^[^"\\]*(?:\\.[^"\\]*)*(?=")/su,
   "'": /^[^']*(?=')/u,
   "`": /^[^`]*(?=`)/u,
@@ -43,8 +43,8 @@ export function decodeEnv(lines: readonly string[]): DecodedKeys {
 
 class EnvReader {
   readonly #lines: readonly string[];
-  readonly #keys: Map<string, NumberedKey> = new Map();
-  readonly #warnings: Map<keyof typeof WARNINGS, number[]> = new Map();
+  readonly #keys: Map<string, KeyWithLineNumber> = new Map();
+  readonly #lineNumbersByWarning: Map<keyof typeof WARNINGS, number[]> = new Map();
   /** The number of lines that have been read. */
   #linesRead = 0;
 
@@ -57,12 +57,12 @@ class EnvReader {
       if (BLANK_OR_COMMENT.test(text)) continue;
       const line = this.#linesRead;
       try {
-        this.#assign(text, line);
+        this.#parseAssignment(text, line);
       } catch (error) {
-        throw error instanceof InvalidLineError ? invalidAt(`line ${line}`, error) : error;
+        throw error instanceof InvalidLineError ? invalidInputError(`line ${line}`, error) : error;
       }
     }
-    const notes = [...this.#warnings].map(([warning, lines]) => {
+    const notes = [...this.#lineNumbersByWarning].map(([warning, lines]) => {
       const more = lines.length > LISTED_LINES_MAX ? ", …" : "";
       const listed = lines.slice(0, LISTED_LINES_MAX).join(", ") + more;
       return `${lines.length === 1 ? "line" : "lines"} ${listed}: ${WARNINGS[warning]}`;
@@ -75,13 +75,15 @@ class EnvReader {
     return this.#lines[this.#linesRead - 1] ?? null;
   }
 
-  #assign(text: string, line: number): void {
-    const start = ENV_ASSIGNMENT.exec(text);
-    if (start === null) throw new InvalidLineError("is not NAME=value, a comment or empty");
-    const name = start.groups?.["name"] ?? "";
-    const rest = text.slice(start[0].length);
+  #parseAssignment(text: string, line: number): void {
+    const assignmentMatch = ENV_ASSIGNMENT.exec(text);
+    if (assignmentMatch === null) {
+      throw new InvalidLineError("is not NAME=value, a comment or empty");
+    }
+    const name = assignmentMatch.groups?.["name"] ?? "";
+    const rest = text.slice(assignmentMatch[0].length);
     const quote = rest.trimStart().charAt(0);
-    const pattern = QUOTED[quote];
+    const pattern = QUOTED_TEXT_PATTERNS[quote];
     let value =
       pattern === undefined ? parseUnquoted(rest) : this.#readQuoted(rest.trimStart(), pattern);
     if (quote !== "'" && /\$[{(]|(?<!\w)\$[A-Z_]{2}/u.test(value)) this.#warn("variable", line);
@@ -96,11 +98,14 @@ class EnvReader {
     });
   }
 
-  /** Reads a quoted value, which may span several lines. `first` starts with the opening quote. */
-  #readQuoted(first: string, pattern: RegExp): string {
-    const quote = first.charAt(0);
+  /**
+   * Reads a quoted value, which may span several lines. `firstLineText` starts with the opening
+   * quote.
+   */
+  #readQuoted(firstLineText: string, pattern: RegExp): string {
+    const quote = firstLineText.charAt(0);
     const parts: string[] = [];
-    for (let text: string | null = first.slice(1); text !== null; text = this.#nextLine()) {
+    for (let text: string | null = firstLineText.slice(1); text !== null; text = this.#nextLine()) {
       const [inside = null] = pattern.exec(text) ?? [];
       parts.push(inside ?? text);
       if (inside === null) continue;
@@ -112,9 +117,9 @@ class EnvReader {
   }
 
   #warn(warning: keyof typeof WARNINGS, line: number): void {
-    const lines = this.#warnings.get(warning) ?? [];
+    const lines = this.#lineNumbersByWarning.get(warning) ?? [];
     lines.push(line);
-    this.#warnings.set(warning, lines);
+    this.#lineNumbersByWarning.set(warning, lines);
   }
 }
 

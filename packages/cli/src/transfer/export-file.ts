@@ -31,20 +31,20 @@ export interface ExportSink {
 export class ExportFile implements ExportSink {
   /** What an earlier run wrote, or null for a new export. */
   readonly previousExport: PartialExport | null;
-  readonly #file: string;
+  readonly #finalPath: string;
   readonly #handle: FileHandle;
   /** The temporary name. Null if the target is not a regular file, or is already complete. */
-  readonly #tempPath: string | null;
+  readonly #partialPath: string | null;
 
   private constructor(
     file: string,
     opened: { readonly handle: FileHandle; readonly partial: string | null },
-    existing: PartialExport | null,
+    previousExport: PartialExport | null,
   ) {
-    this.#file = file;
+    this.#finalPath = file;
     this.#handle = opened.handle;
-    this.#tempPath = opened.partial;
-    this.previousExport = existing;
+    this.#partialPath = opened.partial;
+    this.previousExport = previousExport;
   }
 
   /** @throws CommandError. */
@@ -72,14 +72,14 @@ export class ExportFile implements ExportSink {
       if (hasFinalName && !(await exists(file))) throw nothingToResume(file);
       const handle = await open(toFsPath(hasFinalName ? file : partial), "a+");
       try {
-        const existing = await readPartialExport(file, handle);
-        if (hasFinalName && existing.isComplete) {
-          return new ExportFile(file, { handle, partial: null }, existing);
+        const previousExport = await readPartialExport(file, handle);
+        if (hasFinalName && previousExport.isComplete) {
+          return new ExportFile(file, { handle, partial: null }, previousExport);
         }
         makePrivate(handle.fd, false);
         if (hasFinalName) await rename(toFsPath(file), toFsPath(partial));
-        await handle.truncate(existing.sizeBytes);
-        return new ExportFile(file, { handle, partial }, existing);
+        await handle.truncate(previousExport.sizeBytes);
+        return new ExportFile(file, { handle, partial }, previousExport);
       } catch (error) {
         await handle.close();
         throw error;
@@ -89,25 +89,25 @@ export class ExportFile implements ExportSink {
 
   /** The file that holds the lines until the export is complete. */
   get path(): string {
-    return this.#tempPath ?? this.#file;
+    return this.#partialPath ?? this.#finalPath;
   }
 
   async write(text: string): Promise<void> {
-    await withExportErrors(this.#file, () => this.#handle.appendFile(text));
+    await withExportErrors(this.#finalPath, () => this.#handle.appendFile(text));
   }
 
   /** Syncs the file and gives it its final name. */
   async complete(): Promise<void> {
-    await withExportErrors(this.#file, async () => {
-      if (this.#tempPath === null) return;
+    await withExportErrors(this.#finalPath, async () => {
+      if (this.#partialPath === null) return;
       await this.#handle.sync();
-      await rename(toFsPath(this.#tempPath), toFsPath(this.#file));
+      await rename(toFsPath(this.#partialPath), toFsPath(this.#finalPath));
     });
   }
 
   /** Removes the temporary file, for an export that wrote no keys. */
   async discard(): Promise<void> {
-    if (this.#tempPath !== null) await rm(toFsPath(this.#tempPath), { force: true });
+    if (this.#partialPath !== null) await rm(toFsPath(this.#partialPath), { force: true });
   }
 
   async close(): Promise<void> {
@@ -134,16 +134,16 @@ async function followSymlinks(file: string): Promise<string> {
   }
   // Resolve one link at a time, because `realpath` fails if the target is missing. It is missing
   // after an interrupted export, when only the `.part` file exists.
-  const next = textOfBytes(await readlink(path, "buffer"));
-  return followSymlinks(isAbsolute(next) ? next : `${folder}/${next}`);
+  const linkTarget = textOfBytes(await readlink(path, "buffer"));
+  return followSymlinks(isAbsolute(linkTarget) ? linkTarget : `${folder}/${linkTarget}`);
 }
 
 /** Whether the path is a regular file or does not exist yet. */
 async function isRegularOrAbsent(file: string): Promise<boolean> {
   try {
-    const found = await stat(toFsPath(file));
-    if (found.isDirectory()) throw new CommandError("usage", `${file} is a folder, not a file`);
-    return found.isFile();
+    const stats = await stat(toFsPath(file));
+    if (stats.isDirectory()) throw new CommandError("usage", `${file} is a folder, not a file`);
+    return stats.isFile();
   } catch (error) {
     if (isPathMissing(error)) return true;
     throw error;
@@ -194,11 +194,11 @@ interface PartialExport {
 }
 
 const CHUNK_BYTES: number = 256 * 1024;
-const LINE_END = 10;
+const NEWLINE_BYTE = 10;
 
 /** Scans a file that may be truncated. @throws CommandError `usage` if it is not an export. */
 async function readPartialExport(file: string, handle: FileHandle): Promise<PartialExport> {
-  const { first, last, lineCount } = await findLines(handle);
+  const { first, last, lineCount } = await findFirstAndLastLine(handle);
   const head = first === null ? null : await lineAt(file, handle, first);
   if (head?.kind !== "head" || last === null) {
     throw new CommandError("usage", `${file} is not the beginning of an export`, {
@@ -206,13 +206,13 @@ async function readPartialExport(file: string, handle: FileHandle): Promise<Part
       try: ["omit --resume to overwrite it"],
     });
   }
-  const end = await lineAt(file, handle, last);
-  const isComplete = end.kind === "end";
+  const lastLine = await lineAt(file, handle, last);
+  const isComplete = lastLine.kind === "end";
   return {
     revision: head.revision,
     prefix: head.prefix,
-    lastKey: end.kind === "key" ? end.key : null,
-    count: isComplete ? end.count : lineCount - 1,
+    lastKey: lastLine.kind === "key" ? lastLine.key : null,
+    count: isComplete ? lastLine.count : lineCount - 1,
     isComplete,
     sizeBytes: last.end,
   };
@@ -230,7 +230,7 @@ interface FoundLines {
   readonly lineCount: number;
 }
 
-async function findLines(handle: FileHandle): Promise<FoundLines> {
+async function findFirstAndLastLine(handle: FileHandle): Promise<FoundLines> {
   const chunk = Buffer.alloc(CHUNK_BYTES);
   const found: { first: LineSpan | null; last: LineSpan | null } = { first: null, last: null };
   let lineCount = 0;
@@ -238,8 +238,12 @@ async function findLines(handle: FileHandle): Promise<FoundLines> {
   for (let at = 0; ;) {
     const { bytesRead } = await handle.read(chunk, 0, chunk.length, at);
     if (bytesRead === 0) return { ...found, lineCount };
-    const read = chunk.subarray(0, bytesRead);
-    for (let end = read.indexOf(LINE_END); end !== -1; end = read.indexOf(LINE_END, end + 1)) {
+    const filledChunk = chunk.subarray(0, bytesRead);
+    for (
+      let end = filledChunk.indexOf(NEWLINE_BYTE);
+      end !== -1;
+      end = filledChunk.indexOf(NEWLINE_BYTE, end + 1)
+    ) {
       found.last = { start, end: at + end + 1 };
       found.first ??= found.last;
       start = found.last.end;

@@ -1,5 +1,5 @@
 import { CommandError } from "../shell/errors.ts";
-import type { NumberedKey } from "./read-keys.ts";
+import type { KeyWithLineNumber } from "./read-keys.ts";
 
 /** The values of `--format`, and what each is. */
 export const IMPORT_FORMATS = {
@@ -18,7 +18,7 @@ export interface DecodedKeys {
    * Each key has a `line` number for messages. In a JSON document, that is the key's position among
    * the entries instead.
    */
-  readonly keys: readonly NumberedKey[];
+  readonly keys: readonly KeyWithLineNumber[];
   /** Messages for the user about how the input was interpreted, and what was skipped. */
   readonly notes: readonly string[];
 }
@@ -27,7 +27,7 @@ export interface DecodedKeys {
  * Builds the error for input that fits several formats. For each format it suggests an import
  * command, and says what that command would do.
  */
-export function ambiguousInput(
+export function ambiguousInputError(
   message: string,
   interpretations: Readonly<Partial<Record<ImportFormat, string>>>,
 ): CommandError {

@@ -9,7 +9,7 @@ import { CommandError } from "../shell/errors.ts";
 import { openInput, toFsPath } from "../input/input-file.ts";
 import { IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
 import { type ImportSource, openSource, type SourceOptions } from "./import-source.ts";
-import type { NumberedKey } from "./read-keys.ts";
+import type { KeyWithLineNumber } from "./read-keys.ts";
 
 /**
  * The flags that select and rename the imported keys. Only keys that begin with `prefix` are
@@ -35,7 +35,7 @@ export class ImportInput {
   readonly #file: string;
   readonly #flags: InputFlags;
   readonly #signal: AbortSignal;
-  readonly #prefix: Uint8Array;
+  readonly #filterPrefix: Uint8Array;
   readonly #destinationPrefix: Uint8Array;
   #stream: NodeJS.ReadableStream | null = null;
   #source: ImportSource | null = null;
@@ -46,7 +46,7 @@ export class ImportInput {
     this.#file = file;
     this.#flags = flags;
     this.#signal = signal;
-    this.#prefix = parseKeyOrEmpty(flags.prefix, flags);
+    this.#filterPrefix = parseKeyOrEmpty(flags.prefix, flags);
     this.#destinationPrefix = parseKeyOrEmpty(flags.into, flags);
     this.nextLine = flags.fromLine;
   }
@@ -85,14 +85,14 @@ export class ImportInput {
     if (source.kind === "lines" && !isRegularFile(this.#file)) return;
     for await (const key of source.keys) {
       this.keysRead += 1;
-      if (startsWith(key.key, this.#prefix)) this.#withDestinationPrefix(key);
+      if (startsWith(key.key, this.#filterPrefix)) this.#withDestinationPrefix(key);
     }
     [this.totalKeys, this.keysRead] = [this.keysRead, 0];
     if (source.kind === "lines") this.#source = await this.#openSource();
   }
 
   /** Yields the selected keys, each with the `--into` prefix added. */
-  async *keys(): AsyncGenerator<NumberedKey> {
+  async *keys(): AsyncGenerator<KeyWithLineNumber> {
     for await (const key of this.#source?.keys ?? []) {
       this.#signal.throwIfAborted();
       this.keysRead += 1;
@@ -112,19 +112,19 @@ export class ImportInput {
   }
 
   #checkFlags(): void {
-    const input = `the input is ${IMPORT_FORMATS[this.format]}`;
+    const formatText = `the input is ${IMPORT_FORMATS[this.format]}`;
     if (this.#flags.flatten && this.format !== "json") {
-      throw new CommandError("usage", `--flatten is for ${IMPORT_FORMATS.json}, but ${input}`);
+      throw new CommandError("usage", `--flatten is for ${IMPORT_FORMATS.json}, but ${formatText}`);
     }
     if (this.#flags.fromLine > 1 && !this.isJsonLines) {
-      throw new CommandError("usage", `--from-line is for JSON lines, but ${input}`, {
+      throw new CommandError("usage", `--from-line is for JSON lines, but ${formatText}`, {
         why: ["without it, import skips the keys that already have the right value"],
       });
     }
   }
 
-  #isWanted({ key, line, isLeased }: NumberedKey): boolean {
-    if (!startsWith(key, this.#prefix)) return false;
+  #isWanted({ key, line, isLeased }: KeyWithLineNumber): boolean {
+    if (!startsWith(key, this.#filterPrefix)) return false;
     this.#anyKeyMatchedPrefix = true;
     if (line < this.#flags.fromLine) return false;
     if (!isLeased || this.#flags.leased) return true;
@@ -132,11 +132,11 @@ export class ImportInput {
     return false;
   }
 
-  #withDestinationPrefix(key: NumberedKey): NumberedKey {
+  #withDestinationPrefix(key: KeyWithLineNumber): KeyWithLineNumber {
     if (this.#destinationPrefix.length === 0) return key;
-    const name = Buffer.concat([this.#destinationPrefix, key.key]);
-    if (name.length <= KEY_MAX_BYTES) return { ...key, key: name };
-    const size = `${name.length} bytes, but the limit is ${KEY_MAX_BYTES}`;
+    const prefixedKey = Buffer.concat([this.#destinationPrefix, key.key]);
+    if (prefixedKey.length <= KEY_MAX_BYTES) return { ...key, key: prefixedKey };
+    const size = `${prefixedKey.length} bytes, but the limit is ${KEY_MAX_BYTES}`;
     throw new CommandError("usage", `with --into, a key has ${size}`);
   }
 }

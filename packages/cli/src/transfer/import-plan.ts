@@ -5,13 +5,13 @@ import { jsonBytes, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 import { formatCount } from "./import-formats.ts";
 import {
-  BATCH_BYTES,
-  BATCH_KEYS,
+  BATCH_MAX_BYTES,
+  BATCH_MAX_KEYS,
   type KeyWriterOptions,
   type ImportOutcome,
 } from "./key-writer.ts";
-import { findPending } from "./pending-puts.ts";
-import type { NumberedKey } from "./read-keys.ts";
+import { findPendingPuts } from "./pending-puts.ts";
+import type { KeyWithLineNumber } from "./read-keys.ts";
 
 type ImportAction = "create" | "change" | "leave";
 
@@ -22,7 +22,7 @@ const PLAN_KEYS_MAX = 10_000;
 export async function printPlan(
   printer: Printer,
   client: QuorateClient,
-  input: AsyncIterable<NumberedKey>,
+  input: AsyncIterable<KeyWithLineNumber>,
   options: KeyWriterOptions,
 ): Promise<ImportOutcome> {
   const counts = { create: 0, change: 0, leave: 0 };
@@ -42,11 +42,11 @@ export async function printPlan(
 /** What an import would do with each of `keys`, in their order. It only reads the store. */
 async function* planImport(
   client: QuorateClient,
-  keys: AsyncIterable<NumberedKey>,
+  keys: AsyncIterable<KeyWithLineNumber>,
   { ifAbsent }: KeyWriterOptions,
 ): AsyncGenerator<{ readonly key: Buffer; readonly action: ImportAction }> {
   for await (const batch of batchesOf(keys)) {
-    const { pending } = await findPending(client, batch, ifAbsent);
+    const { pending } = await findPendingPuts(client, batch, ifAbsent);
     const revisions = new Map(pending.map(({ key, modRevision }) => [key, modRevision]));
     for (const key of batch) {
       const revision = revisions.get(key);
@@ -56,13 +56,15 @@ async function* planImport(
   }
 }
 
-async function* batchesOf(keys: AsyncIterable<NumberedKey>): AsyncGenerator<NumberedKey[]> {
-  let batch: NumberedKey[] = [];
+async function* batchesOf(
+  keys: AsyncIterable<KeyWithLineNumber>,
+): AsyncGenerator<KeyWithLineNumber[]> {
+  let batch: KeyWithLineNumber[] = [];
   let bytes = 0;
   for await (const key of keys) {
     batch.push(key);
     bytes += key.key.length + key.value.length;
-    if (batch.length < BATCH_KEYS && bytes < BATCH_BYTES) continue;
+    if (batch.length < BATCH_MAX_KEYS && bytes < BATCH_MAX_BYTES) continue;
     yield batch;
     [batch, bytes] = [[], 0];
   }

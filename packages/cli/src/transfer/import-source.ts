@@ -13,7 +13,12 @@ import {
   detectJsonFormat,
   isObject,
 } from "./json-formats.ts";
-import { emptyFile, type NumberedKey, readKeys, wrongEncoding } from "./read-keys.ts";
+import {
+  emptyInputError,
+  type KeyWithLineNumber,
+  readKeys,
+  wrongEncodingError,
+} from "./read-keys.ts";
 import { LINE_MAX_CHARACTERS } from "./record-line.ts";
 
 /** The limit on input that is decoded as a whole, which takes several times its size in memory. */
@@ -26,13 +31,13 @@ const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
  */
 const STRING_OR_MISTAKE =
   /"[^"\\]*(?:\\.[^"\\]*)*"?|(?<comma>,(?=\s*[\]}]))|(?<comment>\/[/*]|#)|(?<quote>')/gu;
-const MISTAKES: Readonly<Record<string, string>> = {
+const JSON_MISTAKE_DESCRIPTIONS: Readonly<Record<string, string>> = {
   comma: "a comma after the last entry",
   comment: "a comment",
   quote: "single quotes",
 };
 
-const BINARY_FILES: Readonly<Record<FileKind, readonly [what: string, remedy: string]>> = {
+const BINARY_FILE_ERRORS: Readonly<Record<FileKind, readonly [what: string, remedy: string]>> = {
   backup: [
     "a backup, not an export",
     "quorate up --name copy --from FILE   (a second cluster, from which you can export)",
@@ -56,7 +61,7 @@ export interface SourceOptions {
  * already been decoded and validated in full.
  */
 export type ImportSource =
-  | { readonly kind: "lines"; readonly keys: AsyncIterable<NumberedKey> }
+  | { readonly kind: "lines"; readonly keys: AsyncIterable<KeyWithLineNumber> }
   | (DecodedKeys & { readonly kind: "document"; readonly format: ImportFormat });
 
 /**
@@ -66,7 +71,7 @@ export type ImportSource =
  */
 export async function openSource(input: Input, options: SourceOptions): Promise<ImportSource> {
   const { format = "quorate" } = options;
-  const { firstLine, wholeInput } = await peek(input);
+  const { firstLine, wholeInput } = await peekFirstLine(input);
   if (format === "quorate" && firstLine !== null && isExportLine(firstLine)) {
     return { kind: "lines", keys: readKeys(wholeInput) };
   }
@@ -90,14 +95,16 @@ function isExportLine(line: string): boolean {
  * Returns the first non-blank line, and a stream that still yields the whole input. The line is
  * null if it cannot be decoded, or is too long for an export.
  */
-async function peek(input: Input): Promise<{ firstLine: string | null; wholeInput: Input }> {
-  const rest = input[Symbol.asyncIterator]();
+async function peekFirstLine(
+  input: Input,
+): Promise<{ firstLine: string | null; wholeInput: Input }> {
+  const inputIterator = input[Symbol.asyncIterator]();
   const peekedChunks: (Uint8Array | string)[] = [];
   // This iterator has no `return` method, so breaking out of a loop over it keeps the input open.
-  const recording: Input = {
+  const recordingInput: Input = {
     [Symbol.asyncIterator]: () => ({
       next: async () => {
-        const next = await rest.next();
+        const next = await inputIterator.next();
         if (next.done !== true) peekedChunks.push(next.value);
         return next;
       },
@@ -106,14 +113,14 @@ async function peek(input: Input): Promise<{ firstLine: string | null; wholeInpu
   async function* replayInput(): Input {
     try {
       yield* peekedChunks.splice(0);
-      yield* { [Symbol.asyncIterator]: () => rest };
+      yield* { [Symbol.asyncIterator]: () => inputIterator };
     } finally {
-      await rest.return?.();
+      await inputIterator.return?.();
     }
   }
   let firstLine: string | null = null;
   try {
-    for await (const line of decodeLines(withSizeLimit(recording), LINE_MAX_CHARACTERS)) {
+    for await (const line of decodeLines(withSizeLimit(recordingInput), LINE_MAX_CHARACTERS)) {
       if (line.trim() === "") continue;
       firstLine = line.trim();
       break;
@@ -132,13 +139,13 @@ async function peek(input: Input): Promise<{ firstLine: string | null; wholeInpu
  * misleading advice about text encodings.
  */
 function rejectBinaryFile(chunks: readonly (Uint8Array | string)[]): void {
-  const start = Buffer.concat(
+  const leadingBytes = Buffer.concat(
     chunks.filter((chunk) => typeof chunk !== "string"),
     FILE_KIND_BYTES,
   );
-  const kind = fileKindOf(start);
+  const kind = fileKindOf(leadingBytes);
   if (kind === null) return;
-  const [what, remedy] = BINARY_FILES[kind];
+  const [what, remedy] = BINARY_FILE_ERRORS[kind];
   throw new CommandError("usage", `the input is ${what}`, { try: [remedy] });
 }
 
@@ -163,7 +170,7 @@ async function readLines(input: Input): Promise<string[]> {
     for await (const line of decodeLines(withSizeLimit(input))) lines.push(line);
     return lines;
   } catch (error) {
-    throw error instanceof EncodingError ? wrongEncoding(error) : error;
+    throw error instanceof EncodingError ? wrongEncodingError(error) : error;
   }
 }
 
@@ -171,17 +178,20 @@ function decodeDocument(
   lines: readonly string[],
   options: SourceOptions,
 ): DecodedKeys & { readonly format: ImportFormat } {
-  const first = lines.find((line) => !/^\s*(?:#|$)/u.test(line));
-  if (first === undefined) throw emptyFile();
-  if (first.includes("\0")) {
+  const firstContentLine = lines.find((line) => !/^\s*(?:#|$)/u.test(line));
+  if (firstContentLine === undefined) throw emptyInputError();
+  if (firstContentLine.includes("\0")) {
     const message = "the input is binary, or UTF-16 without a byte-order mark: save it as UTF-8";
     throw new CommandError("usage", message);
   }
-  if (options.format === "env" || (options.format === undefined && ENV_ASSIGNMENT.test(first))) {
+  if (
+    options.format === "env" ||
+    (options.format === undefined && ENV_ASSIGNMENT.test(firstContentLine))
+  ) {
     return { format: "env", ...decodeEnv(lines) };
   }
-  if (options.format === undefined && !/^\s*[[{]/u.test(first)) {
-    throw unknownFormat(lines.indexOf(first) + 1);
+  if (options.format === undefined && !/^\s*[[{]/u.test(firstContentLine)) {
+    throw unknownFormat(lines.indexOf(firstContentLine) + 1);
   }
   const text = lines.join("\n");
   const document = parseJson(text);
@@ -211,10 +221,12 @@ function likelyCause(text: string, { message }: SyntaxError): string[] {
     return ['only records such as {"key":"a","value":"1"} may follow each other, one per line'];
   }
   for (const { groups = {}, index } of text.matchAll(STRING_OR_MISTAKE)) {
-    const mistake = Object.keys(MISTAKES).find((name) => groups[name] !== undefined);
+    const mistake = Object.keys(JSON_MISTAKE_DESCRIPTIONS).find(
+      (name) => groups[name] !== undefined,
+    );
     if (mistake === undefined) continue;
     const line = text.slice(0, index).split("\n").length;
-    return [`line ${line} has ${MISTAKES[mistake]}, which JSON does not allow`];
+    return [`line ${line} has ${JSON_MISTAKE_DESCRIPTIONS[mistake]}, which JSON does not allow`];
   }
   return [];
 }

@@ -1,12 +1,12 @@
 /* Decodes plain JSON, and the documents that etcd, Consul and `quorate get -o json` write. */
 import { CommandError } from "../shell/errors.ts";
 import {
-  ambiguousInput,
+  ambiguousInputError,
   formatCount,
   type DecodedKeys,
   type ImportFormat,
 } from "./import-formats.ts";
-import { invalidAt, type NumberedKey } from "./read-keys.ts";
+import { invalidInputError, type KeyWithLineNumber } from "./read-keys.ts";
 import {
   decodeBase64Field,
   validatedKeyLine,
@@ -17,7 +17,7 @@ import {
 } from "./record-line.ts";
 
 /** A string, a punctuation mark, or a number or keyword. */
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]|[^\s"{}[\]:,]+/gu;
+const JSON_TOKEN_PATTERN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]|[^\s"{}[\]:,]+/gu;
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -38,30 +38,30 @@ export function detectJsonFormat(document: unknown): ImportFormat {
   const { header, apiVersion, kvs } = document;
   if (isObject(header) && ("revision" in header || "cluster_id" in header)) return "etcd";
   if (apiVersion === "quorate/v1") return "quorate";
-  if (Array.isArray(kvs) && kvs.some(isRecord)) return detectListFormat(kvs);
-  if (!isRecord(document)) return "json";
-  throw ambiguousInput('the input is one object with the fields "key" and "value"', {
+  if (Array.isArray(kvs) && kvs.some(hasKeyAndValue)) return detectListFormat(kvs);
+  if (!hasKeyAndValue(document)) return "json";
+  throw ambiguousInputError('the input is one object with the fields "key" and "value"', {
     quorate: "it is one key",
     json: "each field is a key",
   });
 }
 
-function isRecord(value: unknown): boolean {
+function hasKeyAndValue(value: unknown): boolean {
   return isObject(value) && "key" in value && "value" in value;
 }
 
 function detectListFormat(list: readonly unknown[]): ImportFormat {
-  const allHave = (...names: string[]): boolean =>
+  const allHaveOneOf = (...names: string[]): boolean =>
     list.every((entry) => isObject(entry) && names.some((name) => name in entry));
-  if (allHave("flags", "Flags")) return "consul";
-  if (allHave("mod_revision")) return "etcd";
-  if (allHave("key") && allHave("modRevision")) return "quorate";
-  if (!allHave("key", "Key")) {
+  if (allHaveOneOf("flags", "Flags")) return "consul";
+  if (allHaveOneOf("mod_revision")) return "etcd";
+  if (allHaveOneOf("key") && allHaveOneOf("modRevision")) return "quorate";
+  if (!allHaveOneOf("key", "Key")) {
     throw new CommandError("usage", 'the input is a JSON array whose entries have no "key"', {
       try: [`jq -c '.[] | {key: .name, value: tojson}' FILE | quorate import -`],
     });
   }
-  throw ambiguousInput("the input is a list of keys, but its values may be text or base64", {
+  throw ambiguousInputError("the input is a list of keys, but its values may be text or base64", {
     quorate: "keys and values are text",
     consul: "values are base64",
     etcd: "keys and values are base64",
@@ -69,7 +69,7 @@ function detectListFormat(list: readonly unknown[]): ImportFormat {
 }
 
 /** Decodes the entries of `document`, which is a list, or has one in `kvs`. */
-function decodeEntries(document: unknown, decode: (entry: Fields) => KeyLine): NumberedKey[] {
+function decodeEntries(document: unknown, decode: (entry: Fields) => KeyLine): KeyWithLineNumber[] {
   const entries = isObject(document) ? document["kvs"] : document;
   if (!Array.isArray(entries)) throw new CommandError("usage", "the input has no list of keys");
   return entries.map((entry: unknown, at) => {
@@ -77,12 +77,12 @@ function decodeEntries(document: unknown, decode: (entry: Fields) => KeyLine): N
       if (!isObject(entry)) throw new InvalidLineError("is not a JSON object");
       return { ...decode(entry), line: at + 1 };
     } catch (error) {
-      throw error instanceof InvalidLineError ? invalidAt(`entry ${at + 1}`, error) : error;
+      throw error instanceof InvalidLineError ? invalidInputError(`entry ${at + 1}`, error) : error;
     }
   });
 }
 
-function partialNotes(document: unknown): string[] {
+function truncationNotes(document: unknown): string[] {
   const isPartial = isObject(document) && document["more"] === true;
   return isPartial ? ["the input has only some of the keys: it was written with --limit"] : [];
 }
@@ -92,7 +92,7 @@ export function decodeRecords(document: unknown): DecodedKeys {
   const isSingleRecord = isObject(document) && !("kvs" in document) && !("kind" in document);
   return {
     keys: decodeEntries(isSingleRecord ? [document] : document, decodeRecord),
-    notes: partialNotes(document),
+    notes: truncationNotes(document),
   };
 }
 
@@ -100,8 +100,8 @@ export function decodeRecords(document: unknown): DecodedKeys {
  * Decodes the output of `etcdctl get -w json`, which omits every field that is empty or 0. Its
  * 64-bit lease ids lose digits in `JSON.parse`. That is harmless, because the import only checks
  * whether a key has a lease.
- * @param isFormatExplicit whether the user passed `--format etcd`. If so, a file in which no key has a
- * value is accepted.
+ * @param isFormatExplicit whether the user passed `--format etcd`. If so, a file in which no key
+ * has a value is accepted.
  */
 export function decodeEtcd(document: unknown, isFormatExplicit: boolean): DecodedKeys {
   if (isObject(document)) {
@@ -124,11 +124,11 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
     ),
   );
   if (!isFormatExplicit && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
-    throw ambiguousInput("no key has a value: was the input written with --keys-only?", {
+    throw ambiguousInputError("no key has a value: was the input written with --keys-only?", {
       etcd: "the values really are empty",
     });
   }
-  return { keys, notes: partialNotes(document) };
+  return { keys, notes: truncationNotes(document) };
 }
 
 function notEtcdKeysError(why: string): CommandError {
@@ -163,12 +163,16 @@ export function decodeConsul(document: unknown): DecodedKeys {
       try: ["consul kv export -namespace NAME | quorate import - --into NAME/"],
     });
   }
-  const folders = keys.filter(({ key, value }) => value.length === 0 && key.at(-1) === 0x2f).length;
+  const folderCount = keys.filter(
+    ({ key, value }) => value.length === 0 && key.at(-1) === 0x2f,
+  ).length;
   const notes = [
     keysWithFlags > 0
       ? [`Consul's flags are not imported: ${formatCount(keysWithFlags, "key")} had some`]
       : [],
-    folders > 0 ? [`folders become keys with an empty value: the input has ${folders}`] : [],
+    folderCount > 0
+      ? [`folders become keys with an empty value: the input has ${folderCount}`]
+      : [],
   ];
   return { keys, notes: notes.flat() };
 }
@@ -182,33 +186,33 @@ export function decodeConsul(document: unknown): DecodedKeys {
  * @throws CommandError `usage`.
  */
 export function decodePlainJson(text: string, flatten: boolean): DecodedKeys {
-  const tokens = text.matchAll(TOKEN);
-  const next = (): string => tokens.next().value?.[0] ?? "";
-  if (next() !== "{") {
+  const tokens = text.matchAll(JSON_TOKEN_PATTERN);
+  const nextToken = (): string => tokens.next().value?.[0] ?? "";
+  if (nextToken() !== "{") {
     throw new CommandError("usage", 'the input is not a JSON object such as {"a": "1"}');
   }
-  const keys = new Map<string, NumberedKey>();
+  const keys = new Map<string, KeyWithLineNumber>();
   let nestedObjectCount = 0;
   /** For each open object, the prefix of its keys. */
   const prefixes = [""];
-  let previous = "{";
+  let previousToken = "{";
   while (prefixes.length > 0) {
-    const token = next();
+    const token = nextToken();
     const prefix = prefixes.at(-1) ?? "";
-    let first = token;
+    let firstValueToken = token;
     if (token === "}") {
       prefixes.pop();
       // An empty object is stored as "{}", because flattening it would produce no key.
-      if (previous === "{" && prefixes.length > 0) add(keys, prefix.slice(0, -1), "{}");
+      if (previousToken === "{" && prefixes.length > 0) addKey(keys, prefix.slice(0, -1), "{}");
     } else if (token !== ",") {
       const name = prefix + String(JSON.parse(token));
-      next(); // the colon
-      first = next();
-      if (flatten && first === "{") prefixes.push(`${name}/`);
-      else add(keys, name, valueText(first, next));
-      if (!flatten && first === "{") nestedObjectCount += 1;
+      nextToken(); // the colon
+      firstValueToken = nextToken();
+      if (flatten && firstValueToken === "{") prefixes.push(`${name}/`);
+      else addKey(keys, name, valueText(firstValueToken, nextToken));
+      if (!flatten && firstValueToken === "{") nestedObjectCount += 1;
     }
-    previous = flatten ? first : token;
+    previousToken = flatten ? firstValueToken : token;
   }
   const advice = "add --flatten for one key per field";
   const notes =
@@ -218,12 +222,12 @@ export function decodePlainJson(text: string, flatten: boolean): DecodedKeys {
   return { keys: [...keys.values()], notes };
 }
 
-/** Reads the value that begins with `first`. */
-function valueText(first: string, next: () => string): string {
-  if (first.startsWith('"')) return String(JSON.parse(first));
+/** Reads the value that begins with `firstToken`. */
+function valueText(firstToken: string, nextToken: () => string): string {
+  if (firstToken.startsWith('"')) return String(JSON.parse(firstToken));
   let text = "";
   let depth = 0;
-  for (let token = first; ; token = next()) {
+  for (let token = firstToken; ; token = nextToken()) {
     text += token;
     if (token === "{" || token === "[") depth += 1;
     if (token === "}" || token === "]") depth -= 1;
@@ -231,7 +235,7 @@ function valueText(first: string, next: () => string): string {
   }
 }
 
-function add(keys: Map<string, NumberedKey>, name: string, value: string): void {
+function addKey(keys: Map<string, KeyWithLineNumber>, name: string, value: string): void {
   try {
     if (keys.has(name)) throw new InvalidLineError("occurs twice: remove one of its values");
     const key = validatedKeyLine(
@@ -242,6 +246,6 @@ function add(keys: Map<string, NumberedKey>, name: string, value: string): void 
     keys.set(name, { ...key, line: keys.size + 1 });
   } catch (error) {
     if (!(error instanceof InvalidLineError)) throw error;
-    throw invalidAt(`the field ${JSON.stringify(name.slice(0, 60))}`, error);
+    throw invalidInputError(`the field ${JSON.stringify(name.slice(0, 60))}`, error);
   }
 }

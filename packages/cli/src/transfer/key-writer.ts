@@ -1,21 +1,21 @@
 import { compare, op, type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { JsonValue } from "../output/json.ts";
-import { findPending, type PendingPut } from "./pending-puts.ts";
-import type { NumberedKey } from "./read-keys.ts";
+import { findPendingPuts, type PendingPut } from "./pending-puts.ts";
+import type { KeyWithLineNumber } from "./read-keys.ts";
 
 /** The limit on operations in a transaction. */
-export const BATCH_KEYS = 128;
+export const BATCH_MAX_KEYS = 128;
 /**
  * The size limit of a batch, so that an import does not delay other clients. A key and value that
  * exceed it are sent in a batch of their own.
  */
-export const BATCH_BYTES: number = 256 * 1024;
-const IN_FLIGHT_MAX = 8;
+export const BATCH_MAX_BYTES: number = 256 * 1024;
+const IN_FLIGHT_BATCHES_MAX = 8;
 
 /** Keys that are written in one transaction. */
 interface Batch {
-  readonly keys: NumberedKey[];
+  readonly keys: KeyWithLineNumber[];
   bytes: number;
 }
 
@@ -36,9 +36,9 @@ export interface KeyWriterOptions {
  * are skipped, so repeating an import changes nothing.
  */
 export class KeyWriter {
-  #written = 0;
+  #writtenCount = 0;
   /** Number of keys that were skipped because they already existed. */
-  #unchanged = 0;
+  #unchangedCount = 0;
   /** Number of keys that were skipped because their lease had ended. */
   expiredCount = 0;
   readonly #client: QuorateClient;
@@ -47,14 +47,14 @@ export class KeyWriter {
    * The batches that were sent and have not succeeded, in input order. Failed ones stay, so that
    * {@link firstUnwrittenLine} can report where to resume.
    */
-  readonly #inFlight: Map<Batch, Promise<void>> = new Map();
+  readonly #unconfirmedBatches: Map<Batch, Promise<void>> = new Map();
   /** The keys in the open and in-flight batches, as Latin-1. */
   readonly #pendingKeys: Set<string> = new Set();
   #openBatch: Batch = { keys: [], bytes: 0 };
   /**
    * Whether the last batch found existing keys, in which case the next one reads before it writes.
    */
-  #expectsExisting = false;
+  #expectsExistingKeys = false;
   #failure: { readonly error: unknown } | null = null;
 
   constructor(client: QuorateClient, { ifAbsent }: KeyWriterOptions) {
@@ -63,7 +63,7 @@ export class KeyWriter {
   }
 
   get outcome(): ImportOutcome {
-    const [written, unchanged] = [this.#written, this.#unchanged];
+    const [written, unchanged] = [this.#writtenCount, this.#unchangedCount];
     const unchangedSuffix = unchanged === 0 ? "" : `; ${unchanged} already existed`;
     const summary = `imported ${written} keys${unchangedSuffix}`;
     return { summary, kind: "ImportResult", fields: { written, unchanged } };
@@ -71,62 +71,62 @@ export class KeyWriter {
 
   /** The first line that may not be in the store, or null if all added keys are. */
   get firstUnwrittenLine(): number | null {
-    const [oldest = this.#openBatch] = this.#inFlight.keys();
+    const [oldest = this.#openBatch] = this.#unconfirmedBatches.keys();
     return oldest.keys[0]?.line ?? null;
   }
 
   /**
    * Resolves once another key can be added (backpressure). @throws the error of an earlier batch.
    */
-  async add(key: NumberedKey): Promise<void> {
+  async add(key: KeyWithLineNumber): Promise<void> {
     const name = key.key.toString("latin1");
     // If a key appears twice, the later line must win, so wait for the earlier write.
     if (this.#pendingKeys.has(name)) await this.flush();
     this.#pendingKeys.add(name);
     const bytes = key.key.length + key.value.length;
-    if (this.#openBatch.keys.length > 0 && this.#openBatch.bytes + bytes > BATCH_BYTES) {
+    if (this.#openBatch.keys.length > 0 && this.#openBatch.bytes + bytes > BATCH_MAX_BYTES) {
       await this.#sendWithBackpressure();
     }
     this.#openBatch.keys.push(key);
     this.#openBatch.bytes += bytes;
-    if (this.#openBatch.keys.length === BATCH_KEYS) await this.#sendWithBackpressure();
+    if (this.#openBatch.keys.length === BATCH_MAX_KEYS) await this.#sendWithBackpressure();
   }
 
   /** Resolves once all added keys are in the store. @throws as `add`. */
   async flush(): Promise<void> {
     await this.flushWithoutThrowing();
-    this.#throwFailure();
+    this.#throwIfFailed();
   }
 
   /** Sends the open batch, unless an earlier one failed, and waits for all batches in flight. */
   async flushWithoutThrowing(): Promise<void> {
     if (this.#failure === null) this.#sendOpenBatch();
-    await Promise.all(this.#inFlight.values());
+    await Promise.all(this.#unconfirmedBatches.values());
   }
 
   async #sendWithBackpressure(): Promise<void> {
     this.#sendOpenBatch();
-    while (this.#inFlight.size >= IN_FLIGHT_MAX && this.#failure === null) {
-      await Promise.race(this.#inFlight.values());
+    while (this.#unconfirmedBatches.size >= IN_FLIGHT_BATCHES_MAX && this.#failure === null) {
+      await Promise.race(this.#unconfirmedBatches.values());
     }
-    this.#throwFailure();
+    this.#throwIfFailed();
   }
 
   #sendOpenBatch(): void {
     const batch = this.#openBatch;
     if (batch.keys.length === 0) return;
     this.#openBatch = { keys: [], bytes: 0 };
-    this.#inFlight.set(batch, this.#writeBatch(batch));
+    this.#unconfirmedBatches.set(batch, this.#writeBatch(batch));
   }
 
-  #throwFailure(): void {
+  #throwIfFailed(): void {
     if (this.#failure !== null) throw this.#failure.error;
   }
 
   async #writeBatch(batch: Batch): Promise<void> {
     try {
       await this.#writeUnexpired(batch.keys);
-      this.#inFlight.delete(batch);
+      this.#unconfirmedBatches.delete(batch);
       for (const { key } of batch.keys) this.#pendingKeys.delete(key.toString("latin1"));
     } catch (error) {
       this.#failure ??= { error };
@@ -137,11 +137,11 @@ export class KeyWriter {
    * Writes the keys whose leases have not expired. A single expired lease fails the whole
    * transaction, which is then retried without the keys of expired leases.
    */
-  async #writeUnexpired(keys: readonly NumberedKey[]): Promise<void> {
+  async #writeUnexpired(keys: readonly KeyWithLineNumber[]): Promise<void> {
     try {
-      const written = await this.#write(keys);
-      this.#written += written;
-      this.#unchanged += keys.length - written;
+      const written = await this.#writeChangedKeys(keys);
+      this.#writtenCount += written;
+      this.#unchangedCount += keys.length - written;
     } catch (error) {
       if (!(error instanceof RequestError) || error.code !== "leaseNotFound") throw error;
       const expiredLeases = new Set<unknown>();
@@ -157,9 +157,9 @@ export class KeyWriter {
   }
 
   /** Resolves with the number of keys that had to be written. */
-  async #write(keys: readonly NumberedKey[]): Promise<number> {
+  async #writeChangedKeys(keys: readonly KeyWithLineNumber[]): Promise<number> {
     // The store is usually empty, so write optimistically instead of reading first.
-    let pendingPuts = this.#expectsExisting
+    let pendingPuts = this.#expectsExistingKeys
       ? await this.#findPendingPuts(keys)
       : keys.map((key) => ({ key, modRevision: 0 }));
     while (pendingPuts.length > 0) {
@@ -177,9 +177,9 @@ export class KeyWriter {
     return pendingPuts.length;
   }
 
-  async #findPendingPuts(keys: readonly NumberedKey[]): Promise<PendingPut[]> {
-    const { pending, someExist } = await findPending(this.#client, keys, this.#ifAbsent);
-    this.#expectsExisting = someExist;
+  async #findPendingPuts(keys: readonly KeyWithLineNumber[]): Promise<PendingPut[]> {
+    const { pending, someExist } = await findPendingPuts(this.#client, keys, this.#ifAbsent);
+    this.#expectsExistingKeys = someExist;
     return pending;
   }
 }

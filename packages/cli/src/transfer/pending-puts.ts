@@ -1,6 +1,6 @@
 import type { QuorateClient, StoredRecord } from "@quorate/client/lib";
 
-import type { NumberedKey } from "./read-keys.ts";
+import type { KeyWithLineNumber } from "./read-keys.ts";
 
 /**
  * Limits the range read that looks up a batch of keys: it may return this many records for each key
@@ -10,14 +10,14 @@ const SCANNED_PER_KEY_MAX = 4;
 
 /** A key that must be written, and its current modRevision (0 if it does not exist). */
 export interface PendingPut {
-  readonly key: NumberedKey;
+  readonly key: KeyWithLineNumber;
   readonly modRevision: number;
 }
 
 /** Finds the keys that are missing from the store or need to be overwritten. */
-export async function findPending(
+export async function findPendingPuts(
   client: QuorateClient,
-  keys: readonly NumberedKey[],
+  keys: readonly KeyWithLineNumber[],
   ifAbsent: boolean,
 ): Promise<{ readonly pending: PendingPut[]; readonly someExist: boolean }> {
   const inOrder = keys.toSorted((one, other) => Buffer.compare(one.key, other.key));
@@ -30,14 +30,14 @@ export async function findPending(
   const limit = SCANNED_PER_KEY_MAX * keys.length;
   let scanned = 0;
   for await (const stored of client.range({ from: first.key, to: last.key }, { limit })) {
-    diff.add(stored);
+    diff.compareWithStored(stored);
     scanned += 1;
   }
-  const unseen = scanned < limit ? [last] : diff.unseen;
+  const keysToReadSingly = scanned < limit ? [last] : diff.unseen;
   await Promise.all(
-    unseen.map(async ({ key }) => {
+    keysToReadSingly.map(async ({ key }) => {
       const { kvs } = await client.list(key);
-      for (const stored of kvs) diff.add(stored);
+      for (const stored of kvs) diff.compareWithStored(stored);
     }),
   );
   return { pending: diff.pendingPuts, someExist: diff.unseen.length < keys.length };
@@ -45,17 +45,17 @@ export async function findPending(
 
 /** Compares a batch's keys with the stored records, as those are read. */
 class BatchDiff {
-  readonly #ifAbsent: boolean;
-  readonly #unseen: Map<string, NumberedKey>;
+  readonly #keepsExistingKeys: boolean;
+  readonly #unseen: Map<string, KeyWithLineNumber>;
   readonly #changed: PendingPut[] = [];
 
-  constructor(keys: readonly NumberedKey[], ifAbsent: boolean) {
-    this.#ifAbsent = ifAbsent;
+  constructor(keys: readonly KeyWithLineNumber[], ifAbsent: boolean) {
+    this.#keepsExistingKeys = ifAbsent;
     this.#unseen = new Map(keys.map((key) => [key.key.toString("latin1"), key]));
   }
 
   /** Keys for which no stored record has been seen. */
-  get unseen(): NumberedKey[] {
+  get unseen(): KeyWithLineNumber[] {
     return [...this.#unseen.values()];
   }
 
@@ -64,13 +64,13 @@ class BatchDiff {
     return [...this.#changed, ...this.unseen.map((key) => ({ key, modRevision: 0 }))];
   }
 
-  add({ key: storedKey, value, lease, modRevision }: StoredRecord): void {
-    const name = Buffer.from(storedKey).toString("latin1");
-    const key = this.#unseen.get(name);
+  compareWithStored({ key: storedKey, value, lease, modRevision }: StoredRecord): void {
+    const keyText = Buffer.from(storedKey).toString("latin1");
+    const key = this.#unseen.get(keyText);
     if (key === undefined) return;
-    this.#unseen.delete(name);
+    this.#unseen.delete(keyText);
     // With another lease the key would expire at the wrong time, even if its value matches.
     const isUpToDate = lease === (key.lease ?? null) && Buffer.compare(value, key.value) === 0;
-    if (!isUpToDate && !this.#ifAbsent) this.#changed.push({ key, modRevision });
+    if (!isUpToDate && !this.#keepsExistingKeys) this.#changed.push({ key, modRevision });
   }
 }

@@ -7,7 +7,7 @@ import type { ExportLine, KeyLine } from "./record-line.ts";
 import { LINE_MAX_CHARACTERS, InvalidLineError, parseLine } from "./record-line.ts";
 
 /** A key and its line number. */
-export interface NumberedKey extends KeyLine {
+export interface KeyWithLineNumber extends KeyLine {
   readonly line: number;
   /** The lease to attach it to, which must exist. Default: none. */
   readonly lease?: LeaseId | null;
@@ -18,39 +18,39 @@ export interface NumberedKey extends KeyLine {
  *
  * @throws CommandError `usage` for an invalid line or a truncated file.
  */
-export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
+export async function* readKeys(input: Input): AsyncGenerator<KeyWithLineNumber> {
   const reader = new LineReader();
   let lineError: InvalidLineError | null = null;
-  let line = 0;
+  let lineNumber = 0;
   let lastLineText = "";
   try {
     for await (const untrimmed of decodeLines(input, LINE_MAX_CHARACTERS)) {
       // An invalid line is reported here only once another line follows it. If it is the last line,
       // the file may just be truncated, which gets its own message below.
-      if (lineError !== null) throw invalidAt(`line ${line}`, lineError);
-      line += 1;
+      if (lineError !== null) throw invalidInputError(`line ${lineNumber}`, lineError);
+      lineNumber += 1;
       // This also strips byte-order marks, which appear mid-file in concatenated files.
       const text = untrimmed.trim();
       if (text === "") continue;
       lastLineText = text;
       const parsed = reader.read(text);
       if (parsed instanceof InvalidLineError) lineError = parsed;
-      else if (parsed.kind === "key") yield { ...parsed, line };
+      else if (parsed.kind === "key") yield { ...parsed, line: lineNumber };
     }
   } catch (error) {
-    throw error instanceof EncodingError ? wrongEncoding(error) : error;
+    throw error instanceof EncodingError ? wrongEncodingError(error) : error;
   }
-  if (lastLineText === "") throw emptyFile();
+  if (lastLineText === "") throw emptyInputError();
   // If the invalid last line is inside an export and lacks its closing brace, report a truncated
   // file instead.
   if (lineError !== null && (!reader.isInsideExport || lastLineText.endsWith("}"))) {
-    throw invalidAt(`line ${line}`, lineError);
+    throw invalidInputError(`line ${lineNumber}`, lineError);
   }
-  if (reader.isInsideExport) throw truncated(line, reader.count);
+  if (reader.isInsideExport) throw truncatedFileError(lineNumber, reader.keyCount);
 }
 
 /** @param place where the error is, such as `line 3`. */
-export function invalidAt(place: string, lineError: InvalidLineError): CommandError {
+export function invalidInputError(place: string, lineError: InvalidLineError): CommandError {
   // Most messages continue the sentence, as in `line 3 is not valid JSON`. A message that starts
   // with a quoted field name needs a colon before it.
   const separator = lineError.message.startsWith('"') ? ": " : " ";
@@ -60,7 +60,7 @@ export function invalidAt(place: string, lineError: InvalidLineError): CommandEr
   });
 }
 
-export function wrongEncoding(error: EncodingError): CommandError {
+export function wrongEncodingError(error: EncodingError): CommandError {
   const isOtherEncoding = error.cause !== undefined;
   return new CommandError("usage", error.message, {
     try: isOtherEncoding ? ["iconv -f LATIN1 -t UTF-8 FILE   (if it is Latin-1)"] : [],
@@ -69,29 +69,29 @@ export function wrongEncoding(error: EncodingError): CommandError {
 }
 
 /** Empty input is an error, because it usually means that the producing program failed. */
-export function emptyFile(): CommandError {
+export function emptyInputError(): CommandError {
   return new CommandError("usage", "there is nothing to import: the input is empty", {
     why: ["even an export of an empty store has two lines"],
   });
 }
 
-function truncated(line: number, count: number): CommandError {
+function truncatedFileError(line: number, keyCount: number): CommandError {
   return new CommandError("usage", `the file is truncated: it ends at line ${line}`, {
-    why: [`the export's final line is missing; ${count} keys were found`],
+    why: [`the export's final line is missing; ${keyCount} keys were found`],
     try: ["quorate export FILE --resume   (on the source cluster)"],
   });
 }
 
 /** Parses lines, and checks each export's key count against its final line. */
 class LineReader {
-  count = 0;
+  keyCount = 0;
   /** True inside an export: its header has been read, but not yet its final line. */
   isInsideExport = false;
 
   read(text: string): ExportLine | InvalidLineError {
     try {
       const line = parseLine(text);
-      return this.#checkPosition(line) ?? line;
+      return this.#trackExportStructure(line) ?? line;
     } catch (error) {
       if (error instanceof InvalidLineError) return error;
       throw error;
@@ -102,24 +102,24 @@ class LineReader {
    * Updates the key count and `isInsideExport` for this line. Returns an error if the line is not
    * valid at this point of the file, and otherwise null.
    */
-  #checkPosition(line: ExportLine): InvalidLineError | null {
-    const wasOpen = this.isInsideExport;
+  #trackExportStructure(line: ExportLine): InvalidLineError | null {
+    const wasInsideExport = this.isInsideExport;
     switch (line.kind) {
       case "key":
-        this.count += 1;
+        this.keyCount += 1;
         return null;
       case "head":
         this.isInsideExport = true;
-        this.count = 0;
-        return wasOpen
+        this.keyCount = 0;
+        return wasInsideExport
           ? new InvalidLineError("starts a new export, but the previous one is truncated")
           : null;
       case "end":
         this.isInsideExport = false;
-        if (!wasOpen) return new InvalidLineError("ends an export that has no header");
-        if (line.count === this.count) return null;
+        if (!wasInsideExport) return new InvalidLineError("ends an export that has no header");
+        if (line.count === this.keyCount) return null;
         return new InvalidLineError(
-          `declares ${line.count} keys, but the export has ${this.count}`,
+          `declares ${line.count} keys, but the export has ${this.keyCount}`,
         );
     }
   }

@@ -9,7 +9,7 @@ import { jsonBytes, jsonCount, jsonLine, plainJsonLine } from "../output/json.ts
  */
 
 /** The first line. */
-export interface ExportHead {
+export interface ExportHeader {
   readonly kind: "head";
   /** All keys are as they were at this revision. */
   readonly revision: number;
@@ -31,7 +31,7 @@ export interface ExportEnd {
   readonly count: number;
 }
 
-export type ExportLine = ExportHead | KeyLine | ExportEnd;
+export type ExportLine = ExportHeader | KeyLine | ExportEnd;
 
 const HEADER_KIND = "Export";
 const END_KIND = "ExportEnd";
@@ -71,16 +71,16 @@ export class InvalidLineError extends Error {
   }
 }
 
-export function headLine({ revision, prefix }: Omit<ExportHead, "kind">): string {
+export function formatHeaderLine({ revision, prefix }: Omit<ExportHeader, "kind">): string {
   return jsonLine(HEADER_KIND, { revision: jsonCount(revision), prefix: jsonBytes(prefix) });
 }
 
-export function keyLine({ key, value, lease }: KeyRecord): string {
+export function formatKeyLine({ key, value, lease }: KeyRecord): string {
   const fields = { key: jsonBytes(key), value: jsonBytes(value) };
   return plainJsonLine(lease === null ? fields : { ...fields, lease });
 }
 
-export function endLine(count: number): string {
+export function formatEndLine(count: number): string {
   return jsonLine(END_KIND, { count });
 }
 
@@ -110,14 +110,14 @@ function parseFields(line: string): Readonly<Record<string, unknown>> {
   try {
     value = parseShallowJson(line);
   } catch {
-    throw notJson(line);
+    throw invalidJsonError(line);
   }
   if (Array.isArray(value)) throw new InvalidLineError("is an array: each key needs its own line");
   if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
   throw new InvalidLineError('is not a JSON object such as {"key":"a","value":"1"}');
 }
 
-function notJson(line: string): InvalidLineError {
+function invalidJsonError(line: string): InvalidLineError {
   if (line.includes("\0")) {
     return new InvalidLineError("is UTF-16 text without a byte-order mark: save the file as UTF-8");
   }

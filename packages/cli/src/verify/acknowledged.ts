@@ -23,7 +23,7 @@ export interface Loss {
  * This check uses only revisions, and is independent of the linearizability check.
  */
 export class Acknowledged {
-  readonly #keys = new Map<string, KeyWrites>();
+  readonly #writesByKey = new Map<string, KeyWrites>();
   #writeCount = 0;
 
   /** Writes that were acknowledged and had an effect. */
@@ -48,15 +48,15 @@ export class Acknowledged {
   }
 
   /** Checks the final state of `key`. Returns null if nothing was lost. */
-  lossAt(key: string, found: KeyValue | null): Loss | null {
-    const keyWrites = this.#keys.get(key);
+  lossAt(key: string, finalRecord: KeyValue | null): Loss | null {
+    const keyWrites = this.#writesByKey.get(key);
     if (keyWrites === undefined) return null;
-    const explanation = explainLoss(keyWrites, found);
+    const explanation = explainLoss(keyWrites, finalRecord);
     return explanation === null ? null : { key, explanation };
   }
 
   #writesFor(key: string): KeyWrites {
-    const known = this.#keys.get(key);
+    const known = this.#writesByKey.get(key);
     if (known !== undefined) return known;
     const created = {
       revision: 0,
@@ -64,24 +64,24 @@ export class Acknowledged {
       unknownValues: new Set<string>(),
       hasUnknownDelete: false,
     };
-    this.#keys.set(key, created);
+    this.#writesByKey.set(key, created);
     return created;
   }
 }
 
-function explainLoss(keyWrites: KeyWrites, found: KeyValue | null): string | null {
+function explainLoss(keyWrites: KeyWrites, finalRecord: KeyValue | null): string | null {
   const { revision, value, unknownValues, hasUnknownDelete } = keyWrites;
-  if (found === null) {
+  if (finalRecord === null) {
     if (value === null || hasUnknownDelete) return null;
     return `"${value}" was acknowledged at revision ${revision}, but the key is gone`;
   }
-  const text = Buffer.from(found.value).toString("utf8");
-  const actual = `the key has "${text}" from revision ${found.modRevision}`;
-  if (found.modRevision < revision) {
-    const what = value === null ? "a delete" : `"${value}"`;
-    return `${what} was acknowledged at revision ${revision}, but ${actual}`;
+  const text = Buffer.from(finalRecord.value).toString("utf8");
+  const actual = `the key has "${text}" from revision ${finalRecord.modRevision}`;
+  if (finalRecord.modRevision < revision) {
+    const writeDescription = value === null ? "a delete" : `"${value}"`;
+    return `${writeDescription} was acknowledged at revision ${revision}, but ${actual}`;
   }
-  if (found.modRevision === revision) {
+  if (finalRecord.modRevision === revision) {
     return text === value
       ? null
       : `revision ${revision} wrote "${value ?? "nothing"}", but ${actual}`;

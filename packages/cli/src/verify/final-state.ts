@@ -8,7 +8,7 @@ import type { Acknowledged, Loss } from "./acknowledged.ts";
 import { OperationRunner } from "./operation-runner.ts";
 
 /** The number of reads in flight. */
-const READERS = 16;
+const CONCURRENT_READS = 16;
 const RETRY_MS = 50;
 const COMPARE_INTERVAL_MS = 50;
 
@@ -37,7 +37,7 @@ export async function readBack(options: ReadBackOptions): Promise<ReadBack> {
   const remainingKeys = options.keys.toReversed();
   const losses: Loss[] = [];
   const unread: string[] = [];
-  const read = async (runner: OperationRunner, key: string): Promise<void> => {
+  const readAndCheckKey = async (runner: OperationRunner, key: string): Promise<void> => {
     while (performance.now() < deadline && options.signal?.aborted !== true) {
       const { outcome, found } = await runner.get(key, {});
       if (outcome === "ok") {
@@ -49,21 +49,23 @@ export async function readBack(options: ReadBackOptions): Promise<ReadBack> {
     }
     unread.push(key);
   };
-  const work = async (number: number): Promise<void> => {
+  const runReader = async (readerIndex: number): Promise<void> => {
     const { client, acknowledged, record } = options;
     const runner = new OperationRunner({
-      name: `final${number + 1}`,
+      name: `final${readerIndex + 1}`,
       client,
-      acknowledged,
+      acknowledgedWrites: acknowledged,
       record,
       onAcknowledged: () => undefined,
-      valueCharacters: 0,
+      minValueLength: 0,
     });
     for (let key = remainingKeys.pop(); key !== undefined; key = remainingKeys.pop()) {
-      await read(runner, key);
+      await readAndCheckKey(runner, key);
     }
   };
-  await Promise.all(Array.from({ length: READERS }, (_unused, number) => work(number)));
+  await Promise.all(
+    Array.from({ length: CONCURRENT_READS }, (_unused, readerIndex) => runReader(readerIndex)),
+  );
   return { losses, unread };
 }
 
@@ -92,13 +94,13 @@ export async function compareNodes(options: CompareOptions): Promise<Comparison>
     const statuses = await Promise.all(options.nodes.map((node) => fetchStatus(options, node)));
     const answers = statuses.filter((status) => status !== null);
     for (const status of answers) {
-      const explanation = seen.add(status);
+      const explanation = seen.addAndCompare(status);
       if (explanation !== null) return { kind: "diverged", explanation };
     }
-    const [first] = answers;
-    const isCaughtUp = answers.every(({ lastApplied }) => lastApplied === first?.lastApplied);
-    if (first !== undefined && isCaughtUp && answers.length === options.nodes.length) {
-      const { lastApplied, revision } = first;
+    const [firstStatus] = answers;
+    const isCaughtUp = answers.every(({ lastApplied }) => lastApplied === firstStatus?.lastApplied);
+    if (firstStatus !== undefined && isCaughtUp && answers.length === options.nodes.length) {
+      const { lastApplied, revision } = firstStatus;
       return { kind: "equal", lastApplied, revision };
     }
     if (performance.now() > deadline || options.signal?.aborted === true) {
@@ -113,7 +115,7 @@ class StatesByIndex {
   readonly #byIndex = new Map<number, NodeStatus>();
 
   /** Describes how `status` differs from an earlier one at the same index. Null if it does not. */
-  add(status: NodeStatus): string | null {
+  addAndCompare(status: NodeStatus): string | null {
     const other = this.#byIndex.get(status.lastApplied);
     this.#byIndex.set(status.lastApplied, status);
     if (other === undefined) return null;

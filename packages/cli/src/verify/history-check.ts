@@ -4,7 +4,7 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import type { Verdict } from "@quorate/checker";
 import { decodeLines, EncodingError } from "@quorate/wire/text";
 
-const BUDGET_MS = 120_000;
+const DEFAULT_TIME_LIMIT_MS = 120_000;
 const PROGRESS_INTERVAL_MS = 1_000;
 
 /**
@@ -43,7 +43,7 @@ interface CheckJob {
   };
 }
 
-type Report =
+type WorkerMessage =
   | FileCheckProgress
   | { readonly kind: "verdict"; readonly verdict: Verdict }
   | { readonly kind: "noHistory"; readonly message: string };
@@ -68,7 +68,7 @@ export async function checkFile(path: string, options: FileCheckOptions = {}): P
   const job: CheckJob = {
     historyCheck: {
       path: input === undefined ? path : null,
-      budgetMs: options.budgetMs ?? BUDGET_MS,
+      budgetMs: options.budgetMs ?? DEFAULT_TIME_LIMIT_MS,
       usePositions: options.usePositions ?? true,
     },
   };
@@ -80,7 +80,7 @@ export async function checkFile(path: string, options: FileCheckOptions = {}): P
   const { promise, resolve, reject } = Promise.withResolvers<Verdict>();
   const abort = (): void => reject(signal?.reason);
   signal?.addEventListener("abort", abort, { once: true });
-  thread.on("message", (report: Report) => {
+  thread.on("message", (report: WorkerMessage) => {
     if (report.kind === "verdict") resolve(report.verdict);
     else if (report.kind === "noHistory") reject(new NoHistoryError(report.message));
     else onProgress?.(report);
@@ -101,22 +101,22 @@ function isCheckJob(data: unknown): data is CheckJob {
   return typeof data === "object" && data !== null && "historyCheck" in data;
 }
 
-function post(report: Report): void {
+function postToMainThread(report: WorkerMessage): void {
   parentPort?.postMessage(report);
 }
 
 /** Returns a function that posts progress at most once a second. */
-function oncePerSecond(): (progress: () => FileCheckProgress) => void {
+function createThrottledPost(): (progress: () => FileCheckProgress) => void {
   let postedAt = performance.now();
   return (progress) => {
     if (performance.now() - postedAt < PROGRESS_INTERVAL_MS) return;
     postedAt = performance.now();
-    post(progress());
+    postToMainThread(progress());
   };
 }
 
 async function* withProgress(lines: AsyncIterable<string>): AsyncGenerator<string> {
-  const postThrottled = oncePerSecond();
+  const postThrottled = createThrottledPost();
   let count = 0;
   for await (const line of lines) {
     count += 1;
@@ -133,20 +133,20 @@ async function runCheckJob({
   // Imported lazily, so that other commands do not pay for loading it.
   const { checkHistory, HistoryError, parseHistory } = await import("@quorate/checker");
   const input = path === null ? process.stdin : createReadStream(path);
-  const postThrottled = oncePerSecond();
+  const postThrottled = createThrottledPost();
   try {
     const history = await parseHistory(withProgress(decodeLines(input)));
-    post({ kind: "read", operations: history.operations.length });
+    postToMainThread({ kind: "read", operations: history.operations.length });
     const verdict = checkHistory(history, {
       budgetMs,
       usePositions,
       onProgress: ({ decided, partitions, steps }) =>
         postThrottled(() => ({ kind: "checking", decided, partitions, steps })),
     });
-    post({ kind: "verdict", verdict });
+    postToMainThread({ kind: "verdict", verdict });
   } catch (error) {
     if (!(error instanceof HistoryError || error instanceof EncodingError)) throw error;
-    post({ kind: "noHistory", message: error.message });
+    postToMainThread({ kind: "noHistory", message: error.message });
   }
 }
 

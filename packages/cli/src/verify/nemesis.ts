@@ -44,7 +44,7 @@ export interface NemesisOptions {
 const CATCH_UP_LIMITS = { stallMs: 30_000, totalMs: 600_000 };
 
 /** Some bugs appear only in quiet periods, so there is a pause between faults. */
-const QUIET_MS = { min: 200, max: 1_200 };
+const PAUSE_BETWEEN_FAULTS_MS = { min: 200, max: 1_200 };
 
 /** No fault begins if less time than this is left. */
 const SHORTEST_ROUND_MS = 200;
@@ -56,10 +56,10 @@ function highestCommit({ nodes }: ClusterReport): number {
   return Math.max(0, ...nodes.map(({ commitIndex }) => commitIndex ?? 0));
 }
 
-/** Whether all members follow one leader and have committed up to `committed`. */
-function isCaughtUpAt({ health, nodes }: ClusterReport, committed: number): boolean {
+/** Whether all members follow one leader and have committed up to `targetCommitIndex`. */
+function isCaughtUpAt({ health, nodes }: ClusterReport, targetCommitIndex: number): boolean {
   const members = nodes.filter(({ memberRole }) => memberRole !== null);
-  const haveCommitted = members.every(({ commitIndex }) => (commitIndex ?? 0) >= committed);
+  const haveCommitted = members.every(({ commitIndex }) => (commitIndex ?? 0) >= targetCommitIndex);
   return health === "healthy" && haveCommitted;
 }
 
@@ -68,21 +68,21 @@ export class Nemesis {
   readonly records: FaultRecord[] = [];
   readonly #options: NemesisOptions;
   readonly #startedMs: number = performance.now();
-  readonly #kinds: Rotation<FaultKind>;
+  readonly #kindRotation: Rotation<FaultKind>;
 
   constructor(options: NemesisOptions) {
     this.#options = options;
-    this.#kinds = new Rotation(options.kinds);
+    this.#kindRotation = new Rotation(options.kinds);
   }
 
   /** Runs for `durationMs` or until `signal` aborts. All faults are healed on return. */
   async run(durationMs: number, signal: AbortSignal): Promise<void> {
     const endMs = performance.now() + durationMs;
     try {
-      await this.#sleepRandom(QUIET_MS, endMs, signal);
+      await this.#sleepRandom(PAUSE_BETWEEN_FAULTS_MS, endMs, signal);
       while (performance.now() < endMs - SHORTEST_ROUND_MS && !signal.aborted) {
-        await this.#round(durationMs, endMs, signal);
-        await this.#sleepRandom(QUIET_MS, endMs, signal);
+        await this.#runFaultRound(durationMs, endMs, signal);
+        await this.#sleepRandom(PAUSE_BETWEEN_FAULTS_MS, endMs, signal);
       }
     } finally {
       await this.heal();
@@ -97,19 +97,22 @@ export class Nemesis {
     if (failed !== undefined) throw failed.reason;
   }
 
-  /** Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster serves again. */
-  async #round(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
+  /**
+   * Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster
+   * serves again.
+   */
+  async #runFaultRound(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { random, kinds } = this.#options;
-    const maxHoldMs = Math.max(300, durationMs / scaleIfSlow(3 * kinds.length));
-    const first = this.#kinds.next(random);
-    const records = [await this.#inject(first, signal)];
+    const maxFaultDurationMs = Math.max(300, durationMs / scaleIfSlow(3 * kinds.length));
+    const firstKind = this.#kindRotation.next(random);
+    const records = [await this.#inject(firstKind, signal)];
     if (kinds.length > 1 && random.chance(OVERLAP_PROBABILITY) && performance.now() < endMs) {
-      await this.#keepFaultActive(first, maxHoldMs / 2, endMs, signal);
-      const second = this.#kinds.next(random);
-      if (second === first) this.#kinds.putBack(second);
-      else records.push(await this.#inject(second, signal));
+      await this.#keepFaultActive(firstKind, maxFaultDurationMs / 2, endMs, signal);
+      const secondKind = this.#kindRotation.next(random);
+      if (secondKind === firstKind) this.#kindRotation.putBack(secondKind);
+      else records.push(await this.#inject(secondKind, signal));
     }
-    await this.#keepFaultActive(first, maxHoldMs, endMs, signal);
+    await this.#keepFaultActive(firstKind, maxFaultDurationMs, endMs, signal);
     await this.heal();
     if (!signal.aborted) await this.#awaitCatchUp(records, signal);
   }
@@ -134,7 +137,7 @@ export class Nemesis {
     };
     if (event.kind === "missed") {
       nextWrite.cancel();
-      this.#kinds.putBack(kind);
+      this.#kindRotation.putBack(kind);
     } else {
       void nextWrite.served.then((tookMs) => {
         record.writesResumedAfterMs = tookMs;
@@ -151,10 +154,10 @@ export class Nemesis {
     const { monitor } = this.#options.target;
     // Writes never stop, so a node has caught up once it has what was committed at the time of
     // healing.
-    const committed = highestCommit(monitor.report());
+    const targetCommitIndex = highestCommit(monitor.report());
     const isCaughtUp = await monitor
       .untilOrStalled(
-        (report) => (isCaughtUpAt(report, committed) ? true : null),
+        (report) => (isCaughtUpAt(report, targetCommitIndex) ? true : null),
         { ...CATCH_UP_LIMITS, stallMs: scaleIfSlow(CATCH_UP_LIMITS.stallMs) },
         signal,
       )
@@ -168,13 +171,13 @@ export class Nemesis {
 
   /** Leaves the fault in place for a random time. */
   async #keepFaultActive(
-    { holdMs }: FaultKind,
-    maxHoldMs: number,
+    { durationRangeMs }: FaultKind,
+    maxFaultDurationMs: number,
     endMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const max = Math.max(holdMs.min, Math.min(holdMs.max, maxHoldMs));
-    await this.#sleepRandom({ min: Math.min(holdMs.min, max), max }, endMs, signal);
+    const max = Math.max(durationRangeMs.min, Math.min(durationRangeMs.max, maxFaultDurationMs));
+    await this.#sleepRandom({ min: Math.min(durationRangeMs.min, max), max }, endMs, signal);
   }
 
   /** Sleeps for a random time in the range, but not past the end of the run. */

@@ -36,11 +36,11 @@ export interface OperationRunnerOptions {
   /** The client's name in the history. */
   readonly name: string;
   readonly client: WorkloadClient;
-  readonly acknowledged: Acknowledged;
+  readonly acknowledgedWrites: Acknowledged;
   readonly record: (operation: Operation) => void;
   /** Called when a write is acknowledged, with both times in ms. */
   readonly onAcknowledged: (callMs: number, returnMs: number) => void;
-  readonly valueCharacters: number;
+  readonly minValueLength: number;
 }
 
 /** The result of a read. `found` is null if the key is missing or the read failed. */
@@ -70,11 +70,11 @@ export class OperationRunner {
     this.#options = options;
   }
 
-  /** A unique value that starts with `text`. */
-  newValue(text = ""): string {
+  /** A unique value that starts with `prefix`. */
+  newValue(prefix = ""): string {
     this.#valueCount += 1;
-    const value = `${text}${this.#options.name}.${this.#valueCount}`;
-    return value.padEnd(this.#options.valueCharacters, ".");
+    const value = `${prefix}${this.#options.name}.${this.#valueCount}`;
+    return value.padEnd(this.#options.minValueLength, ".");
   }
 
   /** A linearizable read. A failed read has no effect, so it is not recorded. */
@@ -97,14 +97,14 @@ export class OperationRunner {
 
   /** Writes only if the key's modRevision is `ifRevision`, or unconditionally if that is null. */
   async put(key: string, value: string, ifRevision: number | null): Promise<OperationOutcome> {
-    const { client, acknowledged } = this.#options;
-    const op = { kind: "put", key, value, ...condition(ifRevision) } as const;
+    const { client, acknowledgedWrites } = this.#options;
+    const op = { kind: "put", key, value, ...ifRevisionField(ifRevision) } as const;
     const callMs = performance.now();
     const answer = await resultOrError(client.put(key, value, { ifRevision }));
     const times = { callMs, returnMs: performance.now() };
     if (answer instanceof RequestError) return this.#recordFailure(times, op, answer);
     const { revision, index, created } = answer;
-    acknowledged.acknowledged(key, value, revision);
+    acknowledgedWrites.acknowledged(key, value, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
     const result = created === undefined ? { revision } : { revision, created };
     this.#record({
@@ -119,14 +119,14 @@ export class OperationRunner {
 
   /** Deletes the key, with the same condition as {@link put}. */
   async delete(key: string, ifRevision: number | null): Promise<OperationOutcome> {
-    const { client, acknowledged } = this.#options;
-    const op = { kind: "delete", key, ...condition(ifRevision) } as const;
+    const { client, acknowledgedWrites } = this.#options;
+    const op = { kind: "delete", key, ...ifRevisionField(ifRevision) } as const;
     const callMs = performance.now();
     const answer = await resultOrError(client.delete(key, { ifRevision }));
     const times = { callMs, returnMs: performance.now() };
     if (answer instanceof RequestError) return this.#recordFailure(times, op, answer);
     const { revision, index, deleted } = answer;
-    if (deleted) acknowledged.acknowledged(key, null, revision);
+    if (deleted) acknowledgedWrites.acknowledged(key, null, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
     const result = { revision, deleted };
     this.#record({
@@ -155,7 +155,7 @@ export class OperationRunner {
       this.#record({ ...this.#clientAndTimes(times), op, outcome: "fail" } as Operation);
       return "failed";
     }
-    this.#options.acknowledged.unknown(op.key, op.kind === "put" ? op.value : null);
+    this.#options.acknowledgedWrites.unknown(op.key, op.kind === "put" ? op.value : null);
     this.#record({ ...this.#clientAndTimes(times), op, outcome: "info" } as Operation);
     this.#unknownWrites += 1;
     return "unknown";
@@ -167,7 +167,7 @@ export class OperationRunner {
       this.#unknownWrites === 0
         ? this.#options.name
         : `${this.#options.name}~${this.#unknownWrites}`;
-    return { client, ...this.#clock.record(times) };
+    return { client, ...this.#clock.toRecordedTimes(times) };
   }
 
   #record(operation: Operation): void {
@@ -175,7 +175,7 @@ export class OperationRunner {
   }
 }
 
-function condition(ifRevision: number | null): { ifRevision?: number } {
+function ifRevisionField(ifRevision: number | null): { ifRevision?: number } {
   return ifRevision === null ? {} : { ifRevision };
 }
 
@@ -206,7 +206,7 @@ interface RecordedTimes {
 
 /** Timestamps the operations of one sequential client. */
 export class OperationClock {
-  #lastReturn = 0;
+  #lastReturnUs = 0;
 
   /**
    * Converts an operation's times to whole microseconds. The call time is rounded down and the
@@ -214,9 +214,9 @@ export class OperationClock {
    * raised to this client's previous return time if necessary, because one client's operations
    * never overlap.
    */
-  record({ callMs, returnMs }: OperationTimes): RecordedTimes {
-    const call = Math.max(Math.floor(callMs * 1_000), this.#lastReturn);
-    this.#lastReturn = Math.max(Math.ceil(returnMs * 1_000), call);
-    return { call, return: this.#lastReturn };
+  toRecordedTimes({ callMs, returnMs }: OperationTimes): RecordedTimes {
+    const call = Math.max(Math.floor(callMs * 1_000), this.#lastReturnUs);
+    this.#lastReturnUs = Math.max(Math.ceil(returnMs * 1_000), call);
+    return { call, return: this.#lastReturnUs };
   }
 }

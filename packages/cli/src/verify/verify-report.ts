@@ -7,11 +7,11 @@ import { jsonCount, type JsonValue } from "../output/json.ts";
 /** The line that is printed when a fault is injected or healed. */
 export function faultLine(record: FaultRecord, stage: "tried" | "healed"): string {
   const { event, kind } = record;
-  const sinceMs = record.atMs + (stage === "healed" ? (record.heldMs ?? 0) : 0);
-  const at = `${(sinceMs / 1_000).toFixed(1)} s`.padStart(7);
-  if (event.kind === "missed") return `${at}  ${kind} (${event.shape}) missed: ${event.why}`;
-  if (stage === "tried") return `${at}  ${event.text} (${event.proof})`;
-  const held = formatDuration(record.heldMs ?? 0);
+  const elapsedMs = record.atMs + (stage === "healed" ? (record.heldMs ?? 0) : 0);
+  const timeLabel = `${(elapsedMs / 1_000).toFixed(1)} s`.padStart(7);
+  if (event.kind === "missed") return `${timeLabel}  ${kind} (${event.shape}) missed: ${event.why}`;
+  if (stage === "tried") return `${timeLabel}  ${event.text} (${event.proof})`;
+  const faultDuration = formatDuration(record.heldMs ?? 0);
   const caughtUp =
     record.caughtUpAfterMs === null
       ? "did NOT catch up"
@@ -21,17 +21,17 @@ export function faultLine(record: FaultRecord, stage: "tried" | "healed"): strin
     writesResumedMs === null
       ? "no write yet"
       : `writes resumed after ${formatDuration(writesResumedMs)}`;
-  return `${at}  … healed after ${held}: ${writeStatus}, ${caughtUp}`;
+  return `${timeLabel}  … healed after ${faultDuration}: ${writeStatus}, ${caughtUp}`;
 }
 
 interface FaultStats {
   readonly kind: string;
-  readonly happened: number;
+  readonly injectedCount: number;
   /** The number of faults that could not be injected, or whose effect could not be confirmed. */
   readonly missed: number;
   /** The variants of the fault that were injected, such as `leader` or `ring`. */
-  readonly shapes: readonly string[];
-  readonly servedMaxMs: number | null;
+  readonly variants: readonly string[];
+  readonly writesResumedMaxMs: number | null;
   readonly catchUpMaxMs: number | null;
 }
 
@@ -46,10 +46,10 @@ function statsByKind(faults: readonly FaultRecord[]): FaultStats[] {
     const happened = records.filter(({ event }) => event.kind === "happened");
     return {
       kind,
-      happened: happened.length,
+      injectedCount: happened.length,
       missed: records.length - happened.length,
-      shapes: [...new Set(happened.map(({ event }) => event.shape))].toSorted(),
-      servedMaxMs: largest(happened.map(({ writesResumedAfterMs }) => writesResumedAfterMs)),
+      variants: [...new Set(happened.map(({ event }) => event.shape))].toSorted(),
+      writesResumedMaxMs: largest(happened.map(({ writesResumedAfterMs }) => writesResumedAfterMs)),
       catchUpMaxMs: largest(happened.map(({ caughtUpAfterMs }) => caughtUpAfterMs)),
     };
   });
@@ -64,33 +64,40 @@ export function verifyLines(report: VerifyReport, paint: Painter): string[] {
       `(${perSecond}/s), ${counts.failed} failed, ${counts.unknown} unknown`,
     `writes      ${report.acknowledgedWriteCount} acknowledged on ${report.keys} keys; ` +
       `longest gap ${formatDuration(report.longestGapMs)}`,
-    ...statsByKind(report.faults).map(kindLine),
+    ...statsByKind(report.faults).map(faultStatsLine),
   ];
-  const good = paint("good", "✓");
+  const checkMark = paint("good", "✓");
   if (verdict.kind === "linearizable") {
     const took = formatDuration(report.checkMs);
-    const what = `${verdict.counts.completed} replies, ${verdict.counts.indeterminate} unknown`;
-    lines.push(`${good} linearizable: ${what}, by ${verdict.tier} in ${took}`);
+    const countsText = `${verdict.counts.completed} replies, ${verdict.counts.indeterminate} unknown`;
+    lines.push(`${checkMark} linearizable: ${countsText}, by ${verdict.tier} in ${took}`);
   }
   if (comparison.kind === "equal") {
     const { lastApplied, revision } = comparison;
     lines.push(
-      `${good} all nodes have the same state at entry ${lastApplied}, revision ${revision}`,
+      `${checkMark} all nodes have the same state at entry ${lastApplied}, revision ${revision}`,
     );
   }
   if (report.readBack.losses.length + report.readBack.unread.length === 0) {
-    lines.push(`${good} no acknowledged write was lost`);
+    lines.push(`${checkMark} no acknowledged write was lost`);
   }
-  const bad = paint("bad", "✗");
-  return [...lines, ...report.problems.map(({ text }) => `${bad} ${text}`)];
+  const crossMark = paint("bad", "✗");
+  return [...lines, ...report.problems.map(({ text }) => `${crossMark} ${text}`)];
 }
 
-function kindLine({ kind, happened, shapes, servedMaxMs, catchUpMaxMs }: FaultStats): string {
-  const time = (value: number | null): string => (value === null ? "-" : formatDuration(value));
-  const names = shapes.length === 0 ? "" : ` (${shapes.join(", ")})`;
+function faultStatsLine({
+  kind,
+  injectedCount,
+  variants,
+  writesResumedMaxMs,
+  catchUpMaxMs,
+}: FaultStats): string {
+  const durationOrDash = (value: number | null): string =>
+    value === null ? "-" : formatDuration(value);
+  const names = variants.length === 0 ? "" : ` (${variants.join(", ")})`;
   return (
-    `${kind.padEnd(10)}  ${happened} time${happened === 1 ? "" : "s"}${names}; at worst, writes resumed after ${time(servedMaxMs)} ` +
-    `and nodes caught up ${time(catchUpMaxMs)} after healing`
+    `${kind.padEnd(10)}  ${injectedCount} time${injectedCount === 1 ? "" : "s"}${names}; at worst, writes resumed after ${durationOrDash(writesResumedMaxMs)} ` +
+    `and nodes caught up ${durationOrDash(catchUpMaxMs)} after healing`
   );
 }
 

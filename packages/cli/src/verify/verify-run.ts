@@ -54,7 +54,7 @@ export interface VerifyReport extends Evidence {
 
 const OPERATION_TIMEOUT_MS = 1_000;
 const READ_BACK_TIMEOUT_MS = 30_000;
-const CLEAN_UP_MS = 10_000;
+const KEY_CLEANUP_TIMEOUT_MS = 10_000;
 const DELETE_CONCURRENCY = 16;
 
 /**
@@ -67,13 +67,13 @@ const DELETE_CONCURRENCY = 16;
 export async function verifyCluster(options: VerifyOptions): Promise<VerifyReport> {
   const { target, signal } = options;
   const history = new HistoryFile(options.historyPath, `quorate verify --seed ${options.seed}`);
-  const work = await workUnderFaults(options, history);
+  const workloadRun = await runWorkloadWithFaults(options, history);
   signal.throwIfAborted();
   options.onPhase({ kind: "readingBack" });
-  const read = await readBack({
+  const readBackResult = await readBack({
     client: target.client,
-    keys: work.workload.usedKeys,
-    acknowledged: work.workload.acknowledged,
+    keys: workloadRun.workload.usedKeys,
+    acknowledged: workloadRun.workload.acknowledged,
     record: (operation) => history.append(operation),
     timeoutMs: scaleIfSlow(READ_BACK_TIMEOUT_MS),
     signal,
@@ -90,10 +90,10 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
   options.onPhase({ kind: "checking" });
   const checkBeganMs = performance.now();
   const verdict = await checkFile(options.historyPath, { signal });
-  const { workload, faults, workloadMs, longestGapMs } = work;
+  const { workload, faults, workloadMs, longestGapMs } = workloadRun;
   const evidence = {
     verdict,
-    readBack: read,
+    readBack: readBackResult,
     comparison,
     requestedFaults: options.faults.map(({ name }) => name),
     faults,
@@ -116,7 +116,10 @@ interface WorkloadRun {
   readonly longestGapMs: number;
 }
 
-async function workUnderFaults(options: VerifyOptions, history: HistoryFile): Promise<WorkloadRun> {
+async function runWorkloadWithFaults(
+  options: VerifyOptions,
+  history: HistoryFile,
+): Promise<WorkloadRun> {
   const { target, durationMs, seed } = options;
   const beganMs = performance.now();
   const availability = new Availability(beganMs);
@@ -165,9 +168,9 @@ async function waitFor(durationMs: number, signal: AbortSignal): Promise<void> {
 
 /** Deletes the workload's keys, on a best-effort basis. */
 async function removeKeys(client: QuorateClient, keys: readonly string[]): Promise<void> {
-  const deadline = performance.now() + scaleIfSlow(CLEAN_UP_MS);
+  const deadline = performance.now() + scaleIfSlow(KEY_CLEANUP_TIMEOUT_MS);
   const remainingKeys = [...keys];
-  const work = async (): Promise<void> => {
+  const deleteRemainingKeys = async (): Promise<void> => {
     for (let key = remainingKeys.pop(); key !== undefined; key = remainingKeys.pop()) {
       if (performance.now() > deadline) return;
       await client.delete(key).catch((error: unknown) => {
@@ -175,7 +178,7 @@ async function removeKeys(client: QuorateClient, keys: readonly string[]): Promi
       });
     }
   };
-  await Promise.all(Array.from({ length: DELETE_CONCURRENCY }, work));
+  await Promise.all(Array.from({ length: DELETE_CONCURRENCY }, deleteRemainingKeys));
 }
 
 /** Everything that a run observed. */
@@ -243,13 +246,15 @@ function findHistoryProblems(verdict: Verdict): Problem[] {
   }
 }
 
-function findStateProblems({ readBack: read, comparison }: Evidence): Problem[] {
-  const problems = read.losses
+function findStateProblems({ readBack: readBackResult, comparison }: Evidence): Problem[] {
+  const problems = readBackResult.losses
     .slice(0, LOST_WRITES_SHOWN_MAX)
     .map(({ key, explanation }): Problem => ({ code: "lost", text: `${key}: ${explanation}` }));
-  const more = read.losses.length - LOST_WRITES_SHOWN_MAX;
-  if (more > 0) problems.push({ code: "lost", text: `and likewise for ${more} more keys` });
-  const { unread } = read;
+  const omittedCount = readBackResult.losses.length - LOST_WRITES_SHOWN_MAX;
+  if (omittedCount > 0) {
+    problems.push({ code: "lost", text: `and likewise for ${omittedCount} more keys` });
+  }
+  const { unread } = readBackResult;
   if (unread.length > 0) {
     problems.push({
       code: "notServing",
@@ -268,14 +273,14 @@ function findStateProblems({ readBack: read, comparison }: Evidence): Problem[] 
 }
 
 function findFaultProblems({ requestedFaults, faults }: Evidence): Problem[] {
-  const missing = requestedFaults.flatMap((kind): Problem[] => {
+  const missingFaultProblems = requestedFaults.flatMap((kind): Problem[] => {
     const tried = faults.filter((record) => record.kind === kind);
     if (tried.some(({ event }) => event.kind === "happened")) return [];
     const why = tried.map(({ event }) => (event.kind === "missed" ? event.why : "")).at(-1);
     const text = `${kind} never happened: ${why ?? "the run ended first"}`;
     return [{ code: "faultMissing", text }];
   });
-  const stuck = faults.flatMap(({ event, heldMs, caughtUpAfterMs }): Problem[] =>
+  const noRecoveryProblems = faults.flatMap(({ event, heldMs, caughtUpAfterMs }): Problem[] =>
     event.kind === "happened" && heldMs !== null && caughtUpAfterMs === null
       ? [
           {
@@ -285,7 +290,7 @@ function findFaultProblems({ requestedFaults, faults }: Evidence): Problem[] {
         ]
       : [],
   );
-  return [...missing, ...stuck];
+  return [...missingFaultProblems, ...noRecoveryProblems];
 }
 
 function findThroughputProblems({ counts, workloadMs, okPerSecondMin }: Evidence): Problem[] {

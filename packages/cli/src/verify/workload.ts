@@ -16,12 +16,12 @@ import {
  * How far the rate limiter may fall behind its schedule. Turns that were missed longer ago are
  * skipped, so that no burst of operations follows an outage.
  */
-const OVERDUE_MAX_MS = 100;
+const SCHEDULE_LAG_MAX_MS = 100;
 
 const HOT_KEYS = 4;
 const COLD_KEYS = 200;
-const COUNTERS = 2;
-const CHAINS = 2;
+const COUNTER_KEYS = 2;
+const CHAIN_KEYS = 2;
 
 /**
  * Contended keys are replaced after this many uses, so that each key's history stays short enough
@@ -120,7 +120,7 @@ export class Workload {
     const random = new Dice(`workload/${this.#options.seed}`);
     const rateLimiter = new RateLimiter(this.#options.ratePerSecond);
     const workers = Array.from({ length: this.#options.clients }, (_unused, number) =>
-      this.#work(number + 1, random.fork(`client/${number}`), rateLimiter),
+      this.#runClient(number + 1, random.fork(`client/${number}`), rateLimiter),
     );
     this.#running = Promise.all(workers);
     // `stop` rethrows the error.
@@ -142,7 +142,7 @@ export class Workload {
     await this.#running;
   }
 
-  async #work(number: number, random: Dice, rateLimiter: RateLimiter): Promise<void> {
+  async #runClient(number: number, random: Dice, rateLimiter: RateLimiter): Promise<void> {
     const options = this.#options;
     const client =
       options.clientOf?.(number) ??
@@ -155,10 +155,10 @@ export class Workload {
     const runner = new OperationRunner({
       name: `c${number}`,
       client,
-      acknowledged: this.acknowledged,
+      acknowledgedWrites: this.acknowledged,
       record: options.record,
       onAcknowledged: options.onAcknowledged ?? ((): void => undefined),
-      valueCharacters: options.valueCharacters ?? 0,
+      minValueLength: options.valueCharacters ?? 0,
     });
     try {
       while (!this.#stopping.signal.aborted) {
@@ -190,7 +190,7 @@ interface StepContext {
 type Step = (context: StepContext) => Promise<OperationOutcome[]>;
 
 /** Each kind of step, with its percentage. */
-const MIX: readonly (readonly [number, Step])[] = [
+const STEP_PERCENTAGES: readonly (readonly [number, Step])[] = [
   [40, read],
   [30, write],
   [6, remove],
@@ -202,7 +202,7 @@ const MIX: readonly (readonly [number, Step])[] = [
 /**
  * The fraction of reads that are pinned to one node, since followers also serve linearizable reads.
  */
-const PINNED_FRACTION = 0.6;
+const PINNED_READ_FRACTION = 0.6;
 
 /** The fraction of conditional writes that use a stale or invented revision. */
 const WRONG_REVISION_FRACTION = 0.2;
@@ -210,7 +210,7 @@ const WRONG_REVISION_FRACTION = 0.2;
 /** Does the next step, which has one or two operations. Returns the outcome of each. */
 async function runRandomStep(context: StepContext): Promise<OperationOutcome[]> {
   let remainingWeight = context.random.below(100);
-  for (const [share, step] of MIX) {
+  for (const [share, step] of STEP_PERCENTAGES) {
     if (remainingWeight < share) return await step(context);
     remainingWeight -= share;
   }
@@ -218,7 +218,7 @@ async function runRandomStep(context: StepContext): Promise<OperationOutcome[]> 
 }
 
 function readKey({ runner, random, client }: StepContext, key: string): Promise<ReadResult> {
-  const endpoint = random.chance(PINNED_FRACTION) ? random.pick(client.endpoints) : undefined;
+  const endpoint = random.chance(PINNED_READ_FRACTION) ? random.pick(client.endpoints) : undefined;
   return runner.get(key, endpoint === undefined ? {} : { endpoint });
 }
 
@@ -295,7 +295,7 @@ class RateLimiter {
   async waitForTurn(): Promise<void> {
     if (this.#intervalMs === 0) return;
     const now = performance.now();
-    this.#nextMs = Math.max(this.#nextMs + this.#intervalMs, now - OVERDUE_MAX_MS);
+    this.#nextMs = Math.max(this.#nextMs + this.#intervalMs, now - SCHEDULE_LAG_MAX_MS);
     if (this.#nextMs > now) await sleep(this.#nextMs - now);
   }
 }
@@ -304,7 +304,7 @@ class RateLimiter {
 export class KeySpace {
   readonly #prefix: string;
   readonly #used = new Set<string>();
-  readonly #chainGenerations: number[] = Array.from({ length: CHAINS }, () => 0);
+  readonly #chainGenerations: number[] = Array.from({ length: CHAIN_KEYS }, () => 0);
   #uses = 0;
 
   constructor(prefix: string) {
@@ -318,19 +318,25 @@ export class KeySpace {
 
   /** Picks a hot or cold key to use as a read/write register. */
   register(random: Dice): string {
-    if (!random.chance(HOT_FRACTION)) return this.#use(`wide-${random.below(COLD_KEYS)}`);
-    return this.#use(`hot-${this.#generation()}-${random.below(HOT_KEYS)}`);
+    if (!random.chance(HOT_FRACTION)) {
+      return this.#prefixAndRecord(`wide-${random.below(COLD_KEYS)}`);
+    }
+    return this.#prefixAndRecord(
+      `hot-${this.#countUseAndGetGeneration()}-${random.below(HOT_KEYS)}`,
+    );
   }
 
   /** Picks a key whose value is a counter. */
   counter(random: Dice): string {
-    return this.#use(`count-${this.#generation()}-${random.below(COUNTERS)}`);
+    return this.#prefixAndRecord(
+      `count-${this.#countUseAndGetGeneration()}-${random.below(COUNTER_KEYS)}`,
+    );
   }
 
   /** Picks a key whose value is a list that clients append to. */
   chain(random: Dice): string {
-    const number = random.below(CHAINS);
-    return this.#use(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);
+    const number = random.below(CHAIN_KEYS);
+    return this.#prefixAndRecord(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);
   }
 
   /** Marks a chain as full, so that the next append starts a new one. */
@@ -342,12 +348,12 @@ export class KeySpace {
     });
   }
 
-  #generation(): number {
+  #countUseAndGetGeneration(): number {
     this.#uses += 1;
     return Math.floor(this.#uses / USES_PER_GENERATION);
   }
 
-  #use(name: string): string {
+  #prefixAndRecord(name: string): string {
     const key = this.#prefix + name;
     this.#used.add(key);
     return key;

@@ -12,19 +12,19 @@ import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { describeHealth } from "../cluster/reports/cluster-wording.ts";
 
 /** A median sync or a round trip longer than this is reported as slow. */
-const SLOW_MS = 10;
+const SLOW_LATENCY_MS = 10;
 /** A p99 latency of syncs or writes above this is reported as slow. */
-const SLOW_TAIL_MS = 50;
+const SLOW_P99_MS = 50;
 /**
  * The p99 counts only once there are this many samples. With fewer, it is just the worst sample,
  * such as a sync during the node's start.
  */
-const TAIL_SAMPLES_MIN = 100;
+const P99_SAMPLES_MIN = 100;
 
 /** The nodes' current statuses and recent events. */
 export interface Evidence {
   /** A sentence for each configured host that is not a member. */
-  readonly absentHosts?: readonly string[];
+  readonly nonMemberHostNotes?: readonly string[];
   readonly report: ClusterReport;
   readonly events: ReadonlyMap<NodeId, readonly NodeEvent[]>;
 }
@@ -50,14 +50,14 @@ const ELECTION_EVENTS: readonly NodeEventKind[] = [
   "steppedDown",
 ];
 const FACTS_PER_NODE = 3;
-const RECENT_MS = 60_000;
-/** This many elections within {@link RECENT_MS} indicate instability rather than a failover. */
-const UNSTABLE_ELECTIONS = 3;
+const RECENT_WINDOW_MS = 60_000;
+/** This many elections within {@link RECENT_WINDOW_MS} indicate instability rather than a failover. */
+const UNSTABLE_ELECTION_COUNT = 3;
 
 /** Each node's election events since it last knew of a leader, in causal order. */
 function describeElectionEvents({ report, events }: Evidence): string[] {
   const statuses = statusesIn(report);
-  const decisions = statuses.flatMap(({ nodeId: node, clusterId }) => {
+  const eventFacts = statuses.flatMap(({ nodeId: node, clusterId }) => {
     const nodeEvents = events.get(node) ?? [];
     const lastLeaderAt = nodeEvents.findLastIndex(announcesLeader);
     const electionEvents = nodeEvents
@@ -73,16 +73,16 @@ function describeElectionEvents({ report, events }: Evidence): string[] {
         return { atMs, origin, text: `${node} ${event.text}` };
       });
   });
-  const votes = statuses.flatMap(({ nodeId, role, votesGranted }) =>
+  const voteCountFacts = statuses.flatMap(({ nodeId, role, votesGranted }) =>
     votesGranted === null
       ? []
       : `${nodeId} has ${votesGranted} of the ${report.quorum} ${role === "preCandidate" ? "pre-votes" : "votes"} that it needs`,
   );
-  const ordered = inCausalOrder(decisions.toSorted((a, b) => a.atMs - b.atMs));
-  return [...ordered.map(({ text }) => text), ...votes];
+  const ordered = inCausalOrder(eventFacts.toSorted((a, b) => a.atMs - b.atMs));
+  return [...ordered.map(({ text }) => text), ...voteCountFacts];
 }
 
-const ELECTING: Cause = {
+const ELECTION_IN_PROGRESS_CAUSE: Cause = {
   code: "electing",
   text: "the nodes report no problem: an election is in progress",
   remedy: "quorate status --wait leader || quorate doctor",
@@ -94,10 +94,10 @@ const ELECTING: Cause = {
  * has finished or timed out.
  */
 function leaderIn({ report, events }: Evidence): NodeStatus | null {
-  const last = events
+  const lastLeadershipEvent = events
     .get(report.leader?.id ?? "")
     ?.findLast((one) => one.kind === "steppedDown" || announcesLeader(one));
-  return last?.kind === "steppedDown" ? null : leaderStatus(report);
+  return lastLeadershipEvent?.kind === "steppedDown" ? null : leaderStatus(report);
 }
 
 function cutOffText({ nodeId, currentTerm }: NodeStatus): string {
@@ -113,7 +113,7 @@ export function whyNoLeader(evidence: Evidence): Answer {
     return {
       isSo: true,
       verdict: "There is no leader.",
-      causes: causes.length > 0 ? causes : [ELECTING],
+      causes: causes.length > 0 ? causes : [ELECTION_IN_PROGRESS_CAUSE],
       facts,
     };
   }
@@ -178,19 +178,19 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
 
 function explainMissingQuorum(leader: NodeStatus, index: LogIndex, quorum: number): string {
   const { nodeId, members, peers, durableIndex } = leader;
-  const storedAt = (id: string): LogIndex =>
+  const lastStoredIndexOf = (id: string): LogIndex =>
     id === nodeId ? durableIndex : (peers.find((peer) => peer.id === id)?.matchIndex ?? 0);
-  const holders = members
-    .filter(({ id, voter }) => voter && storedAt(id) >= index)
+  const votersWithEntry = members
+    .filter(({ id, voter }) => voter && lastStoredIndexOf(id) >= index)
     .map(({ id }) => id);
-  const holdersText = `The leader ${nodeId} knows that entry ${index} is stored by ${holders.length === 0 ? "no voter" : holders.join(", ")}`;
+  const holdersText = `The leader ${nodeId} knows that entry ${index} is stored by ${votersWithEntry.length === 0 ? "no voter" : votersWithEntry.join(", ")}`;
   const groups = votingGroups(members);
-  if (tolerableFailures(groups, holders) >= 0) {
+  if (tolerableFailures(groups, votersWithEntry) >= 0) {
     return `${holdersText}, but it is from an earlier term: it commits only with an entry of the current term (Raft §5.4.2).`;
   }
   return groups.length > 1
     ? `${holdersText}, but a membership change is in progress: it needs a majority of both the old and the new voters (Raft §6).`
-    : `${holdersText}: ${holders.length} of the ${quorum} voters needed.`;
+    : `${holdersText}: ${votersWithEntry.length} of the ${quorum} voters needed.`;
 }
 
 /**
@@ -222,7 +222,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
       : `${nodeId} is the leader, and its store uses ${storeBytes} of at most ${storeMaxBytes} bytes`,
   ];
   if (storeMaxBytes > 0 && storeBytes >= storeMaxBytes) {
-    const full = {
+    const storeFullCause = {
       code: "storeFull",
       text: "the keys and values have reached --store-max-bytes",
       remedy: "delete keys, or raise the limit on every node",
@@ -230,7 +230,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
     return {
       isSo: true,
       verdict: "Puts are rejected: the store is full.",
-      causes: [full, ...causes],
+      causes: [storeFullCause, ...causes],
       facts,
     };
   }
@@ -257,13 +257,16 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
   if (leader === null) {
     return { ...whyNoLeader(evidence), verdict: "Requests are blocked: there is no leader." };
   }
-  const recent = [...events].flatMap(([id, nodeEvents]) =>
+  const recentEvents = [...events].flatMap(([id, nodeEvents]) =>
     nodeEvents
-      .filter(({ wallMs }) => nowMs - wallMs < RECENT_MS)
+      .filter(({ wallMs }) => nowMs - wallMs < RECENT_WINDOW_MS)
       .map((event) => ({ id, ...event })),
   );
-  const elections = countElections(electionsIn([...events.values()].flat(), nowMs), RECENT_MS);
-  const unstable = {
+  const elections = countElections(
+    electionsIn([...events.values()].flat(), nowMs),
+    RECENT_WINDOW_MS,
+  );
+  const frequentElectionsCause = {
     code: "elections",
     text: `there were ${elections} elections in the last minute, and each one blocks writes`,
     remedy: "quorate doctor",
@@ -277,7 +280,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     }));
   const causes = [
     ...findQuorumRisks(report),
-    ...(elections >= UNSTABLE_ELECTIONS ? [unstable] : []),
+    ...(elections >= UNSTABLE_ELECTION_COUNT ? [frequentElectionsCause] : []),
     ...findSlowCauses(report),
     ...snapshotCauses,
   ];
@@ -293,7 +296,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     isSo: causes.length > 0,
     verdict: causes.length > 0 ? latencyText : `${latencyText} ${noCauseText}`,
     causes,
-    facts: recent
+    facts: recentEvents
       .filter((event) => decodeEventName(event) === "persistSlow")
       .toSorted((a, b) => a.wallMs - b.wallMs)
       .slice(-FACTS_PER_NODE)
@@ -311,12 +314,12 @@ function findSlowCauses(report: ClusterReport): Cause[] {
   const leader = leaderStatus(report);
   const areWritesStalled =
     !isSlow(leader ?? {}) &&
-    (leader?.commitP99Ms ?? 0) > SLOW_TAIL_MS &&
-    (leader?.writesApplied ?? 0) >= TAIL_SAMPLES_MIN;
+    (leader?.commitP99Ms ?? 0) > SLOW_P99_MS &&
+    (leader?.writesApplied ?? 0) >= P99_SAMPLES_MIN;
   // A commit waits neither for a learner nor for a node that is cut off.
   const voters = votingGroups(report.members)
     .flat()
-    .filter((id) => report.leader?.cutFrom.includes(id) !== true);
+    .filter((id) => report.leader?.peersWithCutLink.includes(id) !== true);
   return statusesIn(report)
     .filter(({ nodeId }) => voters.includes(nodeId))
     .flatMap((status) => [...slowDisk(status, areWritesStalled), ...slowLinks(status, voters)])
@@ -325,25 +328,25 @@ function findSlowCauses(report: ClusterReport): Cause[] {
 
 function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowCause[] {
   const { nodeId, persistP50Ms, persistP99Ms, dataDirectory, aimedFaults = [] } = status;
-  const [usualMs, worstMs] = [persistP50Ms ?? 0, persistP99Ms ?? 0];
-  const [usual, worst] = [usualMs, worstMs].map(formatDuration);
+  const [medianMs, p99Ms] = [persistP50Ms ?? 0, persistP99Ms ?? 0];
+  const [medianText, p99Text] = [medianMs, p99Ms].map(formatDuration);
   const isInjected = aimedFaults.some(({ kind }) => kind === "disk");
   const code = "slowDisk";
   const remedy = isInjected
     ? "quorate heal"
     : `if it is still slow, move ${dataDirectory} to a faster or dedicated disk; to measure it now: quorate doctor`;
-  if (usualMs > pacedMs(SLOW_MS, isSlow(status))) {
-    const text = `the disk of ${nodeId} took ${usual} per recent sync (p99 ${worst})`;
-    return [{ tookMs: usualMs, code, text, remedy }];
+  if (medianMs > pacedMs(SLOW_LATENCY_MS, isSlow(status))) {
+    const text = `the disk of ${nodeId} took ${medianText} per recent sync (p99 ${p99Text})`;
+    return [{ tookMs: medianMs, code, text, remedy }];
   }
-  if (worstMs <= SLOW_TAIL_MS || !(areWritesStalled || isInjected)) return [];
-  const text = `the disk of ${nodeId} took ${worst} or more for the slowest 1 % of recent syncs`;
-  return [{ tookMs: worstMs, code, text, remedy }];
+  if (p99Ms <= SLOW_P99_MS || !(areWritesStalled || isInjected)) return [];
+  const text = `the disk of ${nodeId} took ${p99Text} or more for the slowest 1 % of recent syncs`;
+  return [{ tookMs: p99Ms, code, text, remedy }];
 }
 
 function slowLinks(status: NodeStatus, voters: readonly NodeId[]): SlowCause[] {
   const { nodeId, role, peers } = status;
-  const slowMs = pacedMs(SLOW_MS, isSlow(status));
+  const slowMs = pacedMs(SLOW_LATENCY_MS, isSlow(status));
   return (role === "leader" ? peers : []).flatMap(({ id, roundTripMs, connected }) =>
     connected && voters.includes(id) && roundTripMs !== null && roundTripMs > slowMs
       ? {
@@ -364,22 +367,24 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
   const blocked = [whyNoLeader(evidence), whyReadOnly(evidence)].find(({ isSo }) => isSo);
   if (blocked !== undefined) return blocked;
   const { health, reasons, leader, term, up, size } = evidence.report;
-  const slow = whySlow(evidence, nowMs);
+  const slownessAnswer = whySlow(evidence, nowMs);
   if (health === "healthy") {
     const state = `${leader?.id} leads term ${term}, and ${up} of ${size} voters are up`;
-    const absent = (evidence.absentHosts ?? []).map((text): Cause => ({
+    const nonMemberCauses = (evidence.nonMemberHostNotes ?? []).map((text): Cause => ({
       code: "degraded",
       text,
       remedy: "quorate status --wait healthy",
     }));
     const opening =
-      absent.length > 0 ? "The cluster works, but not on all its hosts" : headline(slow);
-    const verdict = `${opening}: ${state}. ${slow.verdict}`;
-    return { ...slow, verdict, causes: [...absent, ...slow.causes] };
+      nonMemberCauses.length > 0
+        ? "The cluster works, but not on all its hosts"
+        : headline(slownessAnswer);
+    const verdict = `${opening}: ${state}. ${slownessAnswer.verdict}`;
+    return { ...slownessAnswer, verdict, causes: [...nonMemberCauses, ...slownessAnswer.causes] };
   }
   // Some problems, such as a lagging follower, are found by none of the three checks, so fall back
   // to the health report's reasons.
-  const unexplained = reasons.map((text): Cause => ({
+  const fallbackCauses = reasons.map((text): Cause => ({
     code: "degraded",
     text,
     remedy: "quorate status",
@@ -387,8 +392,8 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
   return {
     isSo: true,
     verdict: `The cluster is ${describeHealth(evidence.report).text}`,
-    causes: slow.causes.length > 0 ? slow.causes : unexplained,
-    facts: slow.facts,
+    causes: slownessAnswer.causes.length > 0 ? slownessAnswer.causes : fallbackCauses,
+    facts: slownessAnswer.facts,
   };
 }
 

@@ -29,7 +29,7 @@ const BROADCAST_RATIO_MIN = 10;
 /** The mean time between failures must be at least this many times the election timeout. */
 const MTBF_RATIO_MIN = 100;
 const CLOCK_SKEW_MAX_MS = 1000;
-const RECENT_MS = 600_000;
+const ELECTION_COUNT_WINDOW_MS = 600_000;
 
 /** Checks broadcastTime ≪ electionTimeout ≪ MTBF (Raft §5.6). `nodes` must not be empty. */
 export function checkTiming(nodes: readonly NodeTiming[]): TimingCheck[] {
@@ -37,8 +37,8 @@ export function checkTiming(nodes: readonly NodeTiming[]): TimingCheck[] {
   return [
     checkBroadcast(nodes, timeoutMs),
     checkPauses(nodes, timeoutMs),
-    checkFailures(nodes, timeoutMs),
-    checkSettings(nodes),
+    checkTimeBetweenFailures(nodes, timeoutMs),
+    checkSettingsMatch(nodes),
     checkClocks(nodes),
   ];
 }
@@ -47,8 +47,11 @@ function findWorstNode(
   nodes: readonly NodeTiming[],
   measure: (node: NodeTiming) => number | null,
 ): [NodeId, number] {
-  const figures = nodes.map((node): [NodeId, number] => [node.status.nodeId, measure(node) ?? 0]);
-  return figures.reduce((a, b) => (b[1] > a[1] ? b : a));
+  const measurements = nodes.map((node): [NodeId, number] => [
+    node.status.nodeId,
+    measure(node) ?? 0,
+  ]);
+  return measurements.reduce((a, b) => (b[1] > a[1] ? b : a));
 }
 
 function raiseTimeoutAdvice(timeoutMs: number): string {
@@ -68,14 +71,14 @@ function injectedDelayAdvice(nodes: readonly NodeTiming[], kind: "disk" | "link"
 
 function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
   const [slowDiskNode, syncMs] = findWorstNode(nodes, (node) => node.syncP50Ms);
-  const [slowLinkNode, tripMs] = findWorstNode(nodes, (node) => node.roundTripMs);
-  const broadcastMs = syncMs + tripMs;
+  const [slowLinkNode, roundTripMs] = findWorstNode(nodes, (node) => node.roundTripMs);
+  const broadcastMs = syncMs + roundTripMs;
   const passes = BROADCAST_RATIO_MIN * broadcastMs <= timeoutMs;
   const [, delayMs] = findWorstNode(nodes, ({ status }) => status.messageDelayMs ?? 0);
   const slowModeNote =
     delayMs > 0 ? `; --slow adds ${formatDuration(2 * delayMs)} to the round trip` : "";
   const remedy =
-    syncMs > tripMs
+    syncMs > roundTripMs
       ? `give ${slowDiskNode} a faster disk`
       : `give ${slowLinkNode} faster network links`;
   return {
@@ -83,7 +86,7 @@ function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): Timing
     text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${passes ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}${slowModeNote}`,
     advice: passes
       ? null
-      : (injectedDelayAdvice(nodes, syncMs > tripMs ? "disk" : "link") ??
+      : (injectedDelayAdvice(nodes, syncMs > roundTripMs ? "disk" : "link") ??
         `${remedy}, or ${raiseTimeoutAdvice(BROADCAST_RATIO_MIN * broadcastMs)}`),
   };
 }
@@ -110,21 +113,24 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
  * Uses the time between elections as MTBF, because elections are the failures that nodes can
  * observe.
  */
-function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const observedMs = Math.min(RECENT_MS, findWorstNode(nodes, ({ eventSpanMs }) => eventSpanMs)[1]);
-  const elections = countElections(
+function checkTimeBetweenFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
+  const observedMs = Math.min(
+    ELECTION_COUNT_WINDOW_MS,
+    findWorstNode(nodes, ({ eventSpanMs }) => eventSpanMs)[1],
+  );
+  const electionCount = countElections(
     nodes.flatMap((node) => node.elections),
     observedMs,
   );
-  const passes = elections <= 2 || observedMs / elections >= MTBF_RATIO_MIN * timeoutMs;
+  const passes = electionCount <= 2 || observedMs / electionCount >= MTBF_RATIO_MIN * timeoutMs;
   return {
     name: "mtbf",
-    text: `electionTimeout ${passes ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(observedMs)}`,
+    text: `electionTimeout ${passes ? "≪" : "is close to"} the time between failures: ${electionCount} ${electionCount === 1 ? "election" : "elections"} in the last ${formatDuration(observedMs)}`,
     advice: passes ? null : "unless you caused them, use quorate dash to see why leaders step down",
   };
 }
 
-function checkSettings(nodes: readonly NodeTiming[]): TimingCheck {
+function checkSettingsMatch(nodes: readonly NodeTiming[]): TimingCheck {
   const groups = Map.groupBy(
     nodes,
     ({ status }) =>
@@ -155,17 +161,19 @@ function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
       isSkipped: true,
     };
   }
-  const offsetsMs = (sign: number): number[] =>
-    clocks.map(({ aheadMs, errorMs }) => aheadMs + sign * errorMs);
-  const skewText = formatDuration(Math.max(...offsetsMs(0)) - Math.min(...offsetsMs(0)));
-  const minSkewMs = Math.max(...offsetsMs(-1)) - Math.min(...offsetsMs(1));
-  const error = formatDuration(Math.max(...clocks.map(({ errorMs }) => errorMs)));
+  const offsetsWithErrorMs = (errorSign: number): number[] =>
+    clocks.map(({ aheadMs, errorMs }) => aheadMs + errorSign * errorMs);
+  const skewText = formatDuration(
+    Math.max(...offsetsWithErrorMs(0)) - Math.min(...offsetsWithErrorMs(0)),
+  );
+  const minSkewMs = Math.max(...offsetsWithErrorMs(-1)) - Math.min(...offsetsWithErrorMs(1));
+  const maxErrorText = formatDuration(Math.max(...clocks.map(({ errorMs }) => errorMs)));
   return {
     name,
     text:
       minSkewMs > 0
-        ? `the clocks are ${skewText} apart (±${error} per clock)`
-        : `the clocks read ${skewText} apart, which is within the measurement error (±${error} per clock)`,
+        ? `the clocks are ${skewText} apart (±${maxErrorText} per clock)`
+        : `the clocks read ${skewText} apart, which is within the measurement error (±${maxErrorText} per clock)`,
     advice:
       minSkewMs <= CLOCK_SKEW_MAX_MS
         ? null

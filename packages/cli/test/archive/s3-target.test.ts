@@ -74,7 +74,7 @@ async function scriptedTarget(
   const AWS_ENDPOINT_URL = `https://localhost:${await listen(t, server)}`;
   const variables = { ...KEYS, AWS_ENDPOINT_URL, AWS_SESSION_TOKEN: "token", HTTPS_PROXY: proxy };
   const settings = readS3Settings("s3://bucket/p", variables);
-  const timing = { idleMs, retryMs: [0, 0, 0, 0, 0] };
+  const timing = { idleTimeoutMs: idleMs, retryDelaysMs: [0, 0, 0, 0, 0] };
   return { target: new S3Target(settings, { signal, failsFast, timing }), requests };
 }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { RequestError } from "@quorate/client/lib";
 
-import { Latencies, Load } from "../../src/bench/load.ts";
+import { Latencies, LoadGenerator } from "../../src/bench/load-generator.ts";
 
 const { signal } = new AbortController();
 
@@ -11,7 +11,7 @@ test("load generator: sends each request once, with at most one request in fligh
   const seen: number[] = [];
   let underWay = 0;
   let most = 0;
-  const load = new Load({ clients: 3, total: 20, ratePerSecond: null, signal });
+  const load = new LoadGenerator({ clients: 3, total: 20, ratePerSecond: null, signal });
   const { latencies, failed } = await load.run(async (number) => {
     seen.push(number);
     underWay += 1;
@@ -29,14 +29,14 @@ test("load generator: sends each request once, with at most one request in fligh
 test("load generator: at a fixed rate, latency is measured from a request's scheduled time and includes queueing", async (t) => {
   let nowMs = 0;
   t.mock.method(performance, "now", () => nowMs);
-  const load = new Load({ clients: 1, total: 5, ratePerSecond: 1_000_000, signal });
+  const load = new LoadGenerator({ clients: 1, total: 5, ratePerSecond: 1_000_000, signal });
   const { latencies } = await load.run(() => Promise.resolve((nowMs += 2)));
   // The last one was due with the first, and ended behind all others.
   assert.ok(latencies.quantile(1) >= 5 * 2 - 0.1);
 });
 
 test("load generator: counts failed requests and keeps the first error", async () => {
-  const load = new Load({ clients: 1, total: 3, ratePerSecond: null, signal });
+  const load = new LoadGenerator({ clients: 1, total: 3, ratePerSecond: null, signal });
   const result = await load.run((number) =>
     number === 0
       ? Promise.resolve()

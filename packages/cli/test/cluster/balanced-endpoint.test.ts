@@ -6,7 +6,7 @@ import { ConnectionError } from "@quorate/wire/net";
 import {
   connectToNode,
   knowsLeader,
-  seenThroughBalancer,
+  replaceDirectConnectionErrors,
   findMatchingStatus,
 } from "../../src/cluster/observation/balanced-endpoint.ts";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
@@ -61,7 +61,7 @@ test("behind a load balancer, a node that refuses direct connections is reported
       observeNode({ id, address: addressOf(id), local: null }, { kind: "refused" }, null),
     ),
   ];
-  assert.deepEqual(reportCluster(seenThroughBalancer(nodes)).reasons, [
+  assert.deepEqual(reportCluster(replaceDirectConnectionErrors(nodes)).reasons, [
     "n1 is unreachable: n2 cannot reach it",
     "n3 is unreachable: no reply through n2",
     "Cut links: n2→n1",

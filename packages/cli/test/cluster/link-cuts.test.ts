@@ -10,7 +10,7 @@ import {
   cutsBetween,
   cutsOneWay,
   describeCuts,
-  rulesAt,
+  linkFaultsForNode,
   partitionSides,
 } from "../../src/cluster/health/link-cuts.ts";
 
@@ -20,11 +20,11 @@ test("link cuts: the sender and the receiver both get a rule to drop the link's 
   const cuts = cutsBetween([["n1"], ["n2", "n3"]]);
   assert.equal(cuts.length, 4);
   const at = (id: string): string[] =>
-    rulesAt(id, cuts).map(({ peer, direction }) => `${direction} ${peer}`);
+    linkFaultsForNode(id, cuts).map(({ peer, direction }) => `${direction} ${peer}`);
   assert.deepEqual(at("n1").toSorted(), ["from n2", "from n3", "to n2", "to n3"]);
   assert.deepEqual(at("n2").toSorted(), ["from n1", "to n1"]);
   assert.deepEqual(at("n4"), []);
-  assert.deepEqual(rulesAt("n3", cutsOneWay(["n1"], ["n3"])), [
+  assert.deepEqual(linkFaultsForNode("n3", cutsOneWay(["n1"], ["n3"])), [
     { peer: "n1", direction: "from", dropRate: 1, delayMs: 0 },
   ]);
 });

@@ -5,7 +5,7 @@ import type { SecurityStatus } from "@quorate/wire";
 import { readCredentials, serializeCredentials } from "@quorate/client/lib";
 import { createClusterKey, issueUserCertificate } from "@quorate/wire/pki";
 import { describeSecurity, reportSecurity } from "../../src/cluster/health/security-report.ts";
-import { ownExpiryWarnings } from "../../src/cluster/reports/security-lines.ts";
+import { credentialExpiryWarnings } from "../../src/cluster/reports/security-lines.ts";
 import {
   setConnectionSettings,
   withConnectionScope,
@@ -78,7 +78,7 @@ test("security: the CLI warns before its own certificate or the cluster's CA exp
   const warningsAt = (nowMs: number): Promise<string> =>
     withConnectionScope(() => {
       setConnectionSettings({ credentials: readCredentials(serializeCredentials(fields)) });
-      return ownExpiryWarnings(nowMs)
+      return credentialExpiryWarnings(nowMs)
         .map(({ text }) => text.split(" on ")[0])
         .join("; ");
     });

@@ -20,7 +20,11 @@ interface KeyDocument {
 function prepare(t: TestContext) {
   const folder = temporaryFolder(t);
   const file = join(folder, "cluster.key");
-  const around = { environment: { XDG_STATE_HOME: folder }, commandPrefix: "quorate", script: "" };
+  const around = {
+    environment: { XDG_STATE_HOME: folder },
+    commandPrefix: "quorate",
+    scriptPath: "",
+  };
   const run = (...args: string[]): Promise<Ended> => runHere(TODAY, ["key", ...args], around);
   const json = async (...args: string[]): Promise<KeyDocument> => {
     const { code, stdout, stderr } = await run(...args, "-o", "json");

@@ -20,7 +20,7 @@ interface Folder {
 
 async function createFolder(t: TestContext, hosts: string): Promise<Folder> {
   const path = join(temporaryFolder(t), "prod");
-  const around = { environment: {}, commandPrefix: "quorate", script: "quorate" };
+  const around = { environment: {}, commandPrefix: "quorate", scriptPath: "quorate" };
   const run = (words: string): Promise<Ended> =>
     runHere(TODAY, ["new", "prod", "--dir", path, ...words.trim().split(" ")], around);
   return {

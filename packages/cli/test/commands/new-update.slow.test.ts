@@ -70,7 +70,7 @@ class Folder {
   }
 
   async run(...args: string[]): Promise<Ended> {
-    const around = { environment: {}, commandPrefix: "quorate", script: "quorate" };
+    const around = { environment: {}, commandPrefix: "quorate", scriptPath: "quorate" };
     const { PATH } = process.env;
     process.env["PATH"] = `${dirname(this.#npm)}${delimiter}${PATH}`;
     try {

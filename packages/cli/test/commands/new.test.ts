@@ -28,7 +28,7 @@ class Folder {
   }
 
   run(...args: string[]): Promise<Ended> {
-    const around = { environment: {}, commandPrefix: "quorate", script: "quorate" };
+    const around = { environment: {}, commandPrefix: "quorate", scriptPath: "quorate" };
     return runHere(TODAY, ["new", "--dir", this.path, ...args], around);
   }
 

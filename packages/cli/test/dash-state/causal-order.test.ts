@@ -63,7 +63,11 @@ function followElections(seed: number) {
     .toSorted((a, b) => a.atMs - b.atMs);
   const cluster = new SyntheticCluster(ids, NOON + openedMs);
   const printed: string[] = [];
-  const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });
+  const plain = new PlainLog({
+    ascii: false,
+    rewriteHint: String,
+    write: (line) => printed.push(line),
+  });
   cluster.report();
   for (const report of reports) {
     cluster.atMs = NOON + report.atMs;
@@ -167,7 +171,11 @@ describe("the dashboard shows events in causal order", () => {
   it("dash --plain: waits briefly for an event's cause to arrive before printing the event", () => {
     const cluster = new SyntheticCluster(THREE);
     const printed: string[] = [];
-    const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });
+    const plain = new PlainLog({
+      ascii: false,
+      rewriteHint: String,
+      write: (line) => printed.push(line),
+    });
     const after = (ms: number): string[] => {
       cluster.pass(ms);
       plain.update({ cluster: cluster.state, atMs: cluster.atMs });

@@ -37,7 +37,7 @@ test("dashboard: a removed node is hidden once it is neither running nor replyin
   assert.deepEqual(shown(), cluster.ids);
   cluster.input({ kind: "local", nodes: [] });
   assert.deepEqual(shown(), THREE);
-  assert.equal(view().scale.lastIndex, 1047);
+  assert.equal(view().logScale.lastIndex, 1047);
   for (const id of THREE) cluster.refuse(id);
   assert.deepEqual(shown(), THREE);
   cluster.report(THREE, { lastLogTerm: 8 });
@@ -49,7 +49,7 @@ test("dashboard: a rebuilt cluster is announced once, and the old cluster's term
   const old = cluster.state.feed.length;
   for (const id of THREE) {
     cluster.report([id], EMPTY);
-    assert.equal(cluster.view().scale.lastIndex, 1);
+    assert.equal(cluster.view().logScale.lastIndex, 1);
     const started = eventOf(1, "started", { kind: "started", wallMs: cluster.atMs - 900 });
     cluster.events(id, [started], true);
   }

@@ -11,7 +11,7 @@ import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "../dash/sy
 const THREE = ["n1", "n2", "n3"];
 
 function linkState(cluster: SyntheticCluster, id: string): string | undefined {
-  return cluster.state.links.get(addressOf(id))?.verdict;
+  return cluster.state.links.get(addressOf(id))?.linkState;
 }
 
 describe("dashboard state: events from before the dashboard connected", () => {
@@ -48,7 +48,7 @@ describe("dashboard state: events from before the dashboard connected", () => {
       true,
     );
     assert.deepEqual(cluster.feed(), ["n1 refused n3"]);
-    assert.equal(cluster.state.feed[0]?.times, 2);
+    assert.equal(cluster.state.feed[0]?.occurrenceCount, 2);
   });
 
   it("dashboard: when a node's clock is ahead, the node's past events are not shown with future timestamps", () => {
@@ -200,7 +200,10 @@ describe("dashboard state: the event feed", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "refused n3"), eventOf(2, "refused n3")]);
     cluster.events("n2", [eventOf(1, "refused n3")]);
-    const counted = cluster.state.feed.map(({ subject, times }) => [subject, times]);
+    const counted = cluster.state.feed.map(({ subject, occurrenceCount }) => [
+      subject,
+      occurrenceCount,
+    ]);
     assert.deepEqual(counted, [
       ["n1", 2],
       ["n2", 1],
@@ -380,7 +383,10 @@ describe("dashboard state: properties of random input sequences", () => {
 });
 
 function comparableState(state: ClusterState): unknown {
-  const links = [...state.links.values()].map(({ status, verdict }) => ({ status, verdict }));
+  const links = [...state.links.values()].map(({ status, linkState: verdict }) => ({
+    status,
+    verdict,
+  }));
   return { links, report: state.report };
 }
 

@@ -12,7 +12,7 @@ import { buildLiveFrame } from "../../src/dash/live/live-frame.ts";
 import { observedFacts } from "../../src/dash/live/observed-facts.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
-import { graphemesOf, isNarrow } from "../../src/dash/text/format.ts";
+import { graphemesOf, isSingleWidth } from "../../src/dash/text/format.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
 import { wrapWords } from "../../src/dash/text/sentences.ts";
 import { PALETTE, styled } from "../../src/output/colors.ts";
@@ -63,7 +63,9 @@ const TEXT = fc
   .map((characters) => characters.join(""));
 
 function assertWhole(text: string): void {
-  const broken = graphemesOf(text).filter((one) => !isNarrow(one) && !CHARACTERS.includes(one));
+  const broken = graphemesOf(text).filter(
+    (one) => !isSingleWidth(one) && !CHARACTERS.includes(one),
+  );
   assert.deepEqual(broken, [], text);
 }
 
@@ -71,7 +73,7 @@ function assertWhole(text: string): void {
 function screensWith(text: string): ScreenModel[] {
   const { cluster, press } = driven({ clusterName: text, greeting: text });
   const entry = { index: 1047, term: 7, kind: "put", text: `put ${text}` };
-  const bytes = Buffer.from(text);
+  const keyBytes = Buffer.from(text);
   cluster.report(["n1"], { dataDirectory: text });
   cluster.end("n5", "unreachable", text);
   cluster.events("n1", [eventOf(1, text)]);
@@ -81,18 +83,18 @@ function screensWith(text: string): ScreenModel[] {
     nodeId: "n1",
     problem: null,
     entries: [entry],
-    keys: [{ key: text, bytes, modRevision: 1, version: 1, value: text }],
-    history: { key: bytes, changes: [change], compactRevision: 0 },
+    keys: [{ key: text, keyBytes, modRevision: 1, version: 1, value: text }],
+    history: { key: keyBytes, changes: [change], compactRevision: 0 },
   };
   const model = { ...press(), lookups };
   const steps = ELECTION.steps.map((step) => ({ ...step, sentence: text }));
   const playback = startPlayback({ ...ELECTION, title: text, steps });
   const typed = {
     ...model.ui,
-    draft: text,
+    typedText: text,
     prefix: text,
     filter: text,
-    selectedKey: bytes,
+    selectedKey: keyBytes,
     playback,
   };
   const views: Partial<UiState>[] = [
@@ -104,7 +106,7 @@ function screensWith(text: string): ScreenModel[] {
     {
       ...model,
       moment: buildLiveFrame(
-        { events: [], entryAt: () => entry, problem: text },
+        { events: [], entryAt: () => entry, missingMessagesNotice: text },
         observedFacts(model.view, null),
       ),
     },
@@ -132,7 +134,7 @@ test("dashboard pages keep their width and split no grapheme in plain, colour, A
       for (const code of coloured.join("").split("\u001B[").slice(1)) assert.match(code, OWN_CODE);
       for (const piece of splitIntoPieces(coloured)) assertWhole(piece.text);
       for (const [row, line] of plain.entries()) {
-        const width = isNarrow(line) ? line.length : stringWidth(line);
+        const width = isSingleWidth(line) ? line.length : stringWidth(line);
         assert.ok(/^[╭│╰].*[╮│╯]$/u.test(line) ? width === columns : width <= columns, line);
         assert.equal(ascii[row]?.length, width, line);
         assertWhole(line);

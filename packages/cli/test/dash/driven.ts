@@ -10,7 +10,7 @@ export function driven(options: Partial<DashboardOptions> = {}) {
   const done = Promise.resolve({ severity: "good", text: "done" } as const);
   const dashboard = new Dashboard({
     clusterName: "demo",
-    hint: (text) => text,
+    rewriteHint: (text) => text,
     readOnly: false,
     hasKeyboard: true,
     localActions: null,

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 import { LookupClient } from "../../src/dash/controls/lookups.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
-import { streamClient } from "../../src/dash-state/stream.ts";
+import { createStreamClient } from "../../src/dash-state/stream.ts";
 import { SITUATIONS } from "./situations.ts";
 import { eventOf, statusOf } from "./synthetic.ts";
 
@@ -41,7 +41,7 @@ test("dashboard: the node table marks a joining voter, and shows no election tim
 });
 
 test("dashboard: uses a separate client to read keys from each node", (t) => {
-  const clients = new LookupClient(() => streamClient(["127.0.0.1:7001"]));
+  const clients = new LookupClient(() => createStreamClient(["127.0.0.1:7001"]));
   t.after(() => clients.close());
   const [n1, n2] = SITUATIONS.partitioned().press().view.rows;
   assert.ok(n1 !== undefined && n2 !== undefined);

@@ -37,7 +37,13 @@ const CONTENTS = {
     text: `put k=${index}`,
   })),
   keys: [
-    { key: "k", bytes: Buffer.from("k"), modRevision: 1040, version: 3, value: "1045 \u001B[2J" },
+    {
+      key: "k",
+      keyBytes: Buffer.from("k"),
+      modRevision: 1040,
+      version: 3,
+      value: "1045 \u001B[2J",
+    },
   ],
 };
 
@@ -201,7 +207,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     const confirmation = { task: { kind: "kill", nodeId: "n2" }, question } as const;
     return healthyWith({ mode: "confirm", confirmation });
   },
-  writing: () => healthyWith({ mode: "write", draft: "hello=world" }),
+  writing: () => healthyWith({ mode: "write", typedText: "hello=world" }),
   help: () => healthyWith({ mode: "help" }),
 };
 

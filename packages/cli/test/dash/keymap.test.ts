@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   effectOfLosing,
-  checkFaultAllowed,
+  whyFaultDisabled,
   parseAssignment,
   planFault,
 } from "../../src/dash/controls/actions.ts";
@@ -84,12 +84,9 @@ describe("dashboard actions triggered by key presses", () => {
     const view = viewOf(["n1", "n2", "n3"], ["n3"]);
     const [running = null, , stopped = null] = view.rows;
     const why = (changes: Partial<typeof UNRESTRICTED>) =>
-      checkFaultAllowed("kill", running, { ...UNRESTRICTED, ...changes });
-    assert.equal(
-      checkFaultAllowed("kill", stopped, UNRESTRICTED),
-      "n3 is not running; r starts it",
-    );
-    assert.equal(checkFaultAllowed("killLeader", null, UNRESTRICTED), "there is no leader");
+      whyFaultDisabled("kill", running, { ...UNRESTRICTED, ...changes });
+    assert.equal(whyFaultDisabled("kill", stopped, UNRESTRICTED), "n3 is not running; r starts it");
+    assert.equal(whyFaultDisabled("killLeader", null, UNRESTRICTED), "there is no leader");
     assert.match(why({ readOnly: true }) ?? "", /read-only/u);
     assert.match(why({ isFrozen: true }) ?? "", /frozen/u);
     assert.match(why({ hasLocalActions: false }) ?? "", /not started on this machine/u);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LinkFault, MemberStatus } from "@quorate/wire";
-import { cutsBetween, rulesAt } from "../../src/cluster/health/link-cuts.ts";
+import { cutsBetween, linkFaultsForNode } from "../../src/cluster/health/link-cuts.ts";
 import { liveScene } from "../../src/dash/diagram/live-scene.ts";
 import type { Scene } from "../../src/dash/diagram/scene.ts";
 import { selectView } from "../../src/dash-state/select.ts";
@@ -15,7 +15,7 @@ function sceneIn({ state, atMs }: SyntheticCluster): Scene {
 }
 
 function partition(cluster: SyntheticCluster): void {
-  for (const id of FIVE) cluster.report([id], { faults: rulesAt(id, CUTS) });
+  for (const id of FIVE) cluster.report([id], { faults: linkFaultsForNode(id, CUTS) });
 }
 
 describe("the dashboard's live cluster diagram", () => {
@@ -26,7 +26,7 @@ describe("the dashboard's live cluster diagram", () => {
       receivedPerSecond: peer.id === "n2" ? 20 : 0,
     }));
     cluster.report(["n1"], { peers });
-    const { links, messages, sides } = sceneIn(cluster);
+    const { links, messages, partitionSides } = sceneIn(cluster);
     assert.deepEqual(
       links
         .filter((link) => link.isReplicating === true)
@@ -38,7 +38,7 @@ describe("the dashboard's live cluster diagram", () => {
         ["n2", "n5", null],
       ],
     );
-    assert.deepEqual([messages, sides], [[], []]);
+    assert.deepEqual([messages, partitionSides], [[], []]);
   });
 
   it("the diagram shows a minority's leader as deposed once the majority elects a new leader", () => {
@@ -46,13 +46,13 @@ describe("the dashboard's live cluster diagram", () => {
     partition(cluster);
     assert.equal(sceneIn(cluster).nodes[1]?.role, "leader");
     const elected = { role: "leader", currentTerm: 8, leaderId: "n4" } as const;
-    cluster.report(["n4"], { ...elected, faults: rulesAt("n4", CUTS) });
-    const { nodes, sides } = sceneIn(cluster);
+    cluster.report(["n4"], { ...elected, faults: linkFaultsForNode("n4", CUTS) });
+    const { nodes, partitionSides } = sceneIn(cluster);
     assert.deepEqual(
       nodes.map(({ role }) => role),
       ["follower", "deposedLeader", "follower", "leader", "follower"],
     );
-    assert.deepEqual(sides, [
+    assert.deepEqual(partitionSides, [
       { nodes: ["n1", "n2"], hasQuorum: false },
       { nodes: ["n3", "n4", "n5"], hasQuorum: true },
     ]);
@@ -63,9 +63,9 @@ describe("the dashboard's live cluster diagram", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     partition(cluster);
     for (const id of ["n1", "n5"]) cluster.refuse(id);
-    const { nodes, sides } = sceneIn(cluster);
+    const { nodes, partitionSides } = sceneIn(cluster);
     assert.deepEqual(
-      sides.map((side) => [side.nodes.toSorted().join(" "), side.hasQuorum]),
+      partitionSides.map((side) => [side.nodes.toSorted().join(" "), side.hasQuorum]),
       [
         ["n1 n2", false],
         ["n3 n4 n5", false],
@@ -79,7 +79,7 @@ describe("the dashboard's live cluster diagram", () => {
     const weak: Omit<LinkFault, "peer" | "direction"> = { dropRate: 0.5, delayMs: 20 };
     cluster.report(["n1"], { faults: [{ ...weak, peer: "n2", direction: "to" }] });
     cluster.report(["n2"], { faults: [{ ...weak, peer: "n1", direction: "from" }] });
-    cluster.report(["n3"], { faults: rulesAt("n3", [{ from: "n3", to: "n4" }]) });
+    cluster.report(["n3"], { faults: linkFaultsForNode("n3", [{ from: "n3", to: "n4" }]) });
     const faulty = sceneIn(cluster).links.filter(({ lossRate }) => lossRate > 0);
     assert.deepEqual(
       faulty.map(({ from, to, state, delayMs, lossRate }) => [from, to, state, delayMs, lossRate]),
@@ -118,14 +118,14 @@ describe("the dashboard's live cluster diagram", () => {
       role: "voter",
       ...roles[at],
     }));
-    for (const id of FIVE) cluster.report([id], { members, faults: rulesAt(id, CUTS) });
-    const { nodes, sides } = sceneIn(cluster);
+    for (const id of FIVE) cluster.report([id], { members, faults: linkFaultsForNode(id, CUTS) });
+    const { nodes, partitionSides } = sceneIn(cluster);
     assert.deepEqual(
       nodes.map(({ member }) => member),
       ["leaving", "voter", "joining", "joining", "learner"],
     );
     assert.deepEqual(
-      sides.map(({ hasQuorum }) => hasQuorum),
+      partitionSides.map(({ hasQuorum }) => hasQuorum),
       [false, false],
     );
   });

@@ -95,7 +95,7 @@ async function start(test: TestContext, setting: StartOptions = {}): Promise<Run
     endpoints: [nodes[0]?.address ?? ""],
     clusterName: "demo",
     localActions: processes,
-    hint: (text) => text,
+    rewriteHint: (text) => text,
     once: false,
     plain: false,
     ascii: false,

@@ -115,7 +115,7 @@ const PAGES = {
       { ...withLog(START, 4, TIMER), term: 6, votedFor: "n4" },
     ],
     {
-      sides: [
+      partitionSides: [
         { nodes: ["n1", "n2", "n3"], hasQuorum: true },
         { nodes: ["n4", "n5"], hasQuorum: false },
       ],
@@ -213,12 +213,12 @@ test("live view: a three-node cluster shows both the diagram and the logs at 80x
 });
 
 test("live view: the header still shows a leader that is isolated, but shows 'NO LEADER' if the leader is down", () => {
-  const sides = [
+  const partitionSides = [
     { nodes: ["n1"], hasQuorum: false },
     { nodes: ["n2", "n3"], hasQuorum: true },
   ];
   assert.match(
-    draw(animatedScene([{}, {}, {}], { sides }))[0] ?? "",
+    draw(animatedScene([{}, {}, {}], { partitionSides }))[0] ?? "",
     /DEGRADED {2}3\/3 up {2}leader n1/u,
   );
   assert.match(

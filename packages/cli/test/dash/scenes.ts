@@ -36,7 +36,7 @@ export function sceneOf(
         ...changes[`${from}>${to}`],
       })),
   );
-  return { nodes, links, sides: [], messages: [], hasClient: false };
+  return { nodes, links, partitionSides: [], messages: [], hasClient: false };
 }
 
 /** Cuts every link between the sides. The largest side has the quorum. */
@@ -47,7 +47,10 @@ function partitioned(scene: Scene, ...sides: readonly (readonly string[])[]): Sc
     links: scene.links.map((link) =>
       sideOf(link.from) === sideOf(link.to) ? link : { ...link, state: "cut" },
     ),
-    sides: sides.map((nodes) => ({ nodes, hasQuorum: 2 * nodes.length > scene.nodes.length })),
+    partitionSides: sides.map((nodes) => ({
+      nodes,
+      hasQuorum: 2 * nodes.length > scene.nodes.length,
+    })),
   };
 }
 
@@ -159,7 +162,7 @@ function anySceneOf(ids: readonly string[]): fc.Arbitrary<Scene> {
   return fc.record({
     nodes: fc.tuple(...ids.map((id) => anyNode(id, ids))),
     links: fc.array(link, { maxLength: 72, size: "max" }),
-    sides: fc.oneof(fc.constant([]), sides),
+    partitionSides: fc.oneof(fc.constant([]), sides),
     messages: fc.array(message, { maxLength: 3 }),
     hasClient: fc.boolean(),
   });

@@ -57,7 +57,7 @@ describe("dashboard screens: replays of elections and writes", () => {
   for (const [name, episode, step, ui] of replays) {
     it(`the ${name} replay screen matches its golden file`, (t) => {
       const model = afterFailover().press();
-      const playback = { ...startPlayback(episode), step, elapsed: 0.45 };
+      const playback = { ...startPlayback(episode), step, stepProgress: 0.45 };
       const pictures = picturesOf({ ...model, ui: { ...model.ui, ...ui, playback } });
       assertGolden(t, name, episode === WRITE ? pictures.slice(0, 1) : pictures);
     });

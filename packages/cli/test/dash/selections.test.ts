@@ -9,7 +9,7 @@ import { addressOf, statusOf } from "./synthetic.ts";
 function keysOf(names: readonly string[]) {
   const keys = [...new Set(names)]
     .toSorted()
-    .map((key) => ({ key, bytes: Buffer.from(key), modRevision: 1, version: 1, value: "" }));
+    .map((key) => ({ key, keyBytes: Buffer.from(key), modRevision: 1, version: 1, value: "" }));
   return { ...NO_LOOKUPS, nodeId: "n1", keys };
 }
 

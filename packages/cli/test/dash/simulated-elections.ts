@@ -43,8 +43,8 @@ export class SimulatedElections {
   constructor(ids: readonly NodeId[], random: SeededRandom) {
     this.#random = random;
     const logs = Object.fromEntries(ids.map((id) => [id, []]));
-    const below = (max: number): number => random.below(max);
-    this.#cluster = new Cluster({ logs, below, diskPace: "atOnce", isChecked: false });
+    const randomBelow = (max: number): number => random.below(max);
+    this.#cluster = new Cluster({ logs, randomBelow, diskPace: "atOnce", isChecked: false });
     for (const id of ids) this.#observe(id);
   }
 
@@ -56,10 +56,10 @@ export class SimulatedElections {
       const id = random.pick(cluster.ids);
       if (random.chance(0.01)) {
         this.#disturb(id);
-      } else if (cluster.network.length === 0 || random.chance(0.3)) {
+      } else if (cluster.inFlight.length === 0 || random.chance(0.3)) {
         this.#step(id, [], () => cluster.step(id, (core) => core.tick()));
       } else {
-        this.#deliver(random.pick(cluster.network));
+        this.#deliver(random.pick(cluster.inFlight));
       }
     }
   }
@@ -89,7 +89,7 @@ export class SimulatedElections {
     this.#trigger = trigger;
     act();
     const view = cluster.view(id);
-    const sent = cluster.network.filter((posted) => !this.#carried.has(posted));
+    const sent = cluster.inFlight.filter((posted) => !this.#carried.has(posted));
     source?.onStep(this.#views.get(id) ?? view, view);
     this.#views.set(id, view);
     const emitted = this.events.slice(count);

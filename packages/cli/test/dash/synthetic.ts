@@ -211,7 +211,7 @@ export class SyntheticCluster {
       this.atMs = Math.min(end, this.atMs + 250);
       for (const id of this.ids) {
         const link = this.state.links.get(addressOf(id));
-        if (!mute.includes(id) && link?.verdict === "live") this.receive(id, { kind: "tick" });
+        if (!mute.includes(id) && link?.linkState === "live") this.receive(id, { kind: "tick" });
       }
       this.input({ kind: "clock" });
     }

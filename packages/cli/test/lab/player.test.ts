@@ -97,7 +97,7 @@ test("Raft demo: vote requests are shown in one step, and the replies in the nex
 
 test("Raft demo: the explanation of each Raft rule is split into captions of at most three lines", () => {
   const film = new FilmEditor("rules", "The rule");
-  for (const { rule } of STORIES) film.caption(rule);
+  for (const { rule } of STORIES) film.showCaption(rule);
   const texts = film.steps.flatMap(({ caption }) => caption.texts);
   assert.equal(texts.join(" "), STORIES.map(({ rule }) => rule).join(" "));
   assert.deepEqual(

@@ -13,7 +13,7 @@ import { findFreeBasePort, findPortOwner } from "../../src/local-cluster/process
 const HOST = "127.0.0.1";
 
 async function freeBasePort(): Promise<number> {
-  const port = await findFreeBasePort(HOST, 3, (await claimPorts(10_000, 20_000, 100)).first);
+  const port = await findFreeBasePort(HOST, 3, (await claimPorts(10_000, 20_000, 100)).firstPort);
   assert.ok(port !== null);
   return port;
 }

@@ -24,7 +24,7 @@ async function clusterOf(
   const stateRoot = temporaryFolder(context);
   const claim = await claimPorts(10_000, 20_000, 100);
   context.after(() => claim.release());
-  const basePort = await findFreeBasePort(HOST, 6, claim.first);
+  const basePort = await findFreeBasePort(HOST, 6, claim.firstPort);
   assert.ok(basePort !== null);
   const file: ClusterFile = {
     name: "demo",

@@ -20,7 +20,7 @@ async function createFixture(context: TestContext): Promise<Fixture> {
   const stateRoot = join(temporaryFolder(context), "quorate");
   const claim = await claimPorts(10_000, 20_000, 100);
   context.after(() => claim.release());
-  const basePort = await findFreeBasePort("127.0.0.1", 1, claim.first);
+  const basePort = await findFreeBasePort("127.0.0.1", 1, claim.firstPort);
   return {
     stateRoot,
     elsewhere: temporaryFolder(context),

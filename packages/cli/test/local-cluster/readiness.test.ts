@@ -5,7 +5,10 @@ import { test, type TestContext } from "node:test";
 
 import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { UnfinishedStart, awaitReady } from "../../src/local-cluster/processes/readiness.ts";
+import {
+  UnfinishedStartError,
+  waitUntilReady,
+} from "../../src/local-cluster/processes/readiness.ts";
 import type { StartWaitOptions } from "../../src/local-cluster/processes/readiness.ts";
 import type { LocalNodeState } from "../../src/local-cluster/local-cluster.ts";
 import { localNode } from "./stored-folders.ts";
@@ -26,14 +29,14 @@ async function waitFor(
   const exited = new Promise<never>(() => undefined);
   const { signal } = new AbortController();
   const limits = { stallMs: 60_000, totalMs: null, detachIfSlow: false, signal };
-  return awaitReady({ target, exited, getReport }, { ...limits, ...wait }).catch(
+  return waitUntilReady({ target, exited, getReport }, { ...limits, ...wait }).catch(
     (error: unknown) => error,
   );
 }
 
 test("node startup: when a node stalls, the CLI reports how far the node got and leaves it running", async (context) => {
   const error = await waitFor(context, { stallMs: 100 });
-  assert.ok(error instanceof UnfinishedStart);
+  assert.ok(error instanceof UnfinishedStartError);
   assert.equal(error.message, "n1 stalled while starting: it is at 43 %");
   assert.match(error.why.join("\n"), /no progress for 100 ms: its disk may be stalled/u);
   assert.match(error.why.join("\n"), /it was left running/u);
@@ -41,14 +44,14 @@ test("node startup: when a node stalls, the CLI reports how far the node got and
 
 test("node startup: when a node stalls because its process is paused, the CLI suggests 'quorate resume'", async (context) => {
   const error = await waitFor(context, { stallMs: 100 }, "paused");
-  assert.ok(error instanceof UnfinishedStart);
+  assert.ok(error instanceof UnfinishedStartError);
   assert.match(error.why.join("\n"), /its process is paused/u);
   assert.equal(error.remedies[0], "quorate resume n1");
 });
 
 test("waiting for nodes to start fails with a 'checkFailed' error when the total timeout expires", async (context) => {
   const error = await waitFor(context, { totalMs: 100 });
-  assert.ok(error instanceof UnfinishedStart);
+  assert.ok(error instanceof UnfinishedStartError);
   assert.equal(error.code, "checkFailed");
   assert.equal(error.message, "n1 is not ready after 100 ms: it is at 43 %");
 });

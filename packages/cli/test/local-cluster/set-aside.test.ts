@@ -4,7 +4,7 @@ import { dirname, join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { deleteOrPutBackOld } from "../../src/commands/local/old-cluster.ts";
+import { deleteOrPutBackOldCluster } from "../../src/commands/local/old-cluster.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { setAside } from "../../src/local-cluster/set-aside.ts";
 import type { CommandContext } from "../../src/input/context.ts";
@@ -41,7 +41,7 @@ function asideCluster(t: TestContext, isOutside: boolean, prepare?: (directory: 
     directory,
     before,
     storeNew,
-    settle: () => deleteOrPutBackOld(context, "demo"),
+    settle: () => deleteOrPutBackOldCluster(context, "demo"),
   };
 }
 

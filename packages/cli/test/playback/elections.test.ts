@@ -102,7 +102,7 @@ test("election replay: gives a reason for every role change and refused vote und
     await simulate(seed, { parts: { createCore } });
     for (const trace of all) {
       const traces = new ClusterTraces();
-      for (const line of Buffer.from(trace.whole()).toString().trimEnd().split("\n")) {
+      for (const line of Buffer.from(trace.encodeAllPages()).toString().trimEnd().split("\n")) {
         traces.addLine(line);
       }
       assert.deepEqual([...traces.problems], []);
@@ -232,7 +232,7 @@ test("sequence diagram: each node's column starts with the role that the node ha
   const { lanes, steps } = buildSequence(lastWon(real.read(others)));
   const { step, lane, changes } = steps[0] ?? assert.fail("no steps");
   assert.match(step.sentence, /starts a pre-vote/u);
-  assert.equal(lanes[lane]?.first?.role, "follower");
+  assert.equal(lanes[lane]?.initialState?.role, "follower");
   assert.deepEqual(
     changes.map(({ state }) => state.role),
     ["preCandidate"],

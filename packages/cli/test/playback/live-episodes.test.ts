@@ -3,7 +3,11 @@ import { test } from "node:test";
 import type { NodeId, TracePage } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { FROM_ELECTION } from "@quorate/wire/trace";
-import { cutsBetween, type LinkCut, rulesAt } from "../../src/cluster/health/link-cuts.ts";
+import {
+  cutsBetween,
+  type LinkCut,
+  linkFaultsForNode,
+} from "../../src/cluster/health/link-cuts.ts";
 import { episodeScene } from "../../src/dash/slow-motion/episode-scene.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import { LiveEpisodes } from "../../src/dash/slow-motion/live-episodes.ts";
@@ -28,7 +32,7 @@ class EpisodesFixture {
     this.real = real;
     this.dash = new SyntheticCluster(real.cluster.ids, real.nowMs);
     this.episodes = new LiveEpisodes({
-      read: async (address, after, timeoutMs) => {
+      readPage: async (address, after, timeoutMs) => {
         await Promise.resolve();
         if (!(this.replyMs < timeoutMs)) {
           throw new RequestError("timeout", "notApplied", { message: "no reply" });
@@ -76,7 +80,7 @@ class EpisodesFixture {
         role,
         currentTerm,
         leaderId,
-        faults: rulesAt(id, this.cuts),
+        faults: linkFaultsForNode(id, this.cuts),
       });
       this.dash.input({ kind: "link", address: addressOf(id), report: { kind: "state", status } });
     }

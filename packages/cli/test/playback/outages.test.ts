@@ -13,10 +13,10 @@ function absenceOfN1(traced: string[]) {
     links: new Map([["a1", { status, lostAtMs: 1020 }]]),
     local: [],
   };
-  outages.note(state as unknown as ClusterState, 1100);
+  outages.observeCluster(state as unknown as ClusterState, 1100);
   const step = { message: { from: "n1", to: "n2" }, states: new Map(traced.map((id) => [id, {}])) };
   const episode = { atMs: 1000, wonAtMs: 1010, steps: [step], gaps: [] };
-  return outages.annotate(episode as unknown as Episode).unavailableNodes?.get("n1");
+  return outages.withUnavailableNodes(episode as unknown as Episode).unavailableNodes?.get("n1");
 }
 
 test("election replay: after a leadership transfer, shows the old leader as down if its trace is missing", () => {
@@ -30,14 +30,14 @@ test("election replay: a killed leader is drawn as killed, even if it first appe
   const note = (health: string, local: object[], nowMs: number): void => {
     const report = { nodes: [{ id: "n1", address: "a1", health }] };
     const links = new Map([["a1", { status: null, lostAtMs: 1000 }]]);
-    outages.note({ report, links, local } as unknown as ClusterState, nowMs);
+    outages.observeCluster({ report, links, local } as unknown as ClusterState, nowMs);
   };
   note("unreachable", [], 1005);
   note("down", [], 1100);
   note("down", [{ id: "n1", killedAtMs: 1030 }], 1900);
   const episode = { atMs: 1002, wonAtMs: 1050, steps: [{ down: ["n1"], states: new Map() }] };
   const missing = [{ nodeId: "n1" }, { nodeId: "n2" }];
-  const { unavailableNodes, gaps } = outages.annotate({
+  const { unavailableNodes, gaps } = outages.withUnavailableNodes({
     ...episode,
     gaps: missing,
   } as unknown as Episode);

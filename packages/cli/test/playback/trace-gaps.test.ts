@@ -17,7 +17,7 @@ const FOLLOWER: NodeSnapshot = {
   isVoter: true,
 };
 
-/** A trace with one event. The times are the reader's, and the node's clock is `aheadMs` ahead. */
+/** A trace with one event. The times are the reader's, and the node's clock is `rawSkewMs` ahead. */
 function trace(
   nodeId: string,
   { eventMs, endMs, aheadMs }: Record<"eventMs" | "endMs" | "aheadMs", number>,
@@ -31,15 +31,21 @@ function trace(
     after: FOLLOWER,
     configuration: configurationOf({ voters: NODES }),
   } as const;
-  const span = { fromTerm: 1, toTerm: 1, isSlow: false, fromMs: aheadMs, toMs: endMs + aheadMs };
+  const span = {
+    fromTerm: 1,
+    toTerm: 1,
+    isSlowCluster: false,
+    fromMs: aheadMs,
+    toMs: endMs + aheadMs,
+  };
   return {
     nodeId,
     electionEvents: [event],
     writeEvents: [],
-    events: [],
+    detailedEvents: [],
     spans: [span],
     skewMs: 0,
-    aheadMs,
+    rawSkewMs: aheadMs,
   };
 }
 

@@ -72,7 +72,7 @@ export class TracedCluster {
     };
     this.cluster = new Cluster({
       logs: Object.fromEntries(ids.map((id) => [id, []])),
-      below: (exclusiveMax) => this.random.below(exclusiveMax),
+      randomBelow: (exclusiveMax) => this.random.below(exclusiveMax),
       voters: ids.slice(0, options.voters),
       isChecked: false,
       config:
@@ -152,7 +152,7 @@ export class TracedCluster {
   ): ClusterTraces {
     const traces = new ClusterTraces();
     for (const id of ids) {
-      const text = Buffer.from(this.traces.get(id)?.whole() ?? []).toString();
+      const text = Buffer.from(this.traces.get(id)?.encodeAllPages() ?? []).toString();
       for (const line of text.trimEnd().split("\n")) traces.addLine(edit(line));
     }
     traces.estimateSkew(this.nowMs);
@@ -181,7 +181,7 @@ export class TracedCluster {
   #after(id: NodeId): void {
     const { cluster } = this;
     this.views.get(id)?.push(cluster.view(id));
-    for (const { from, to, message } of cluster.network.splice(0)) this.#post(from, to, message);
+    for (const { from, to, message } of cluster.inFlight.splice(0)) this.#post(from, to, message);
     if (!cluster.hasPendingWrite(id) || this.#writing.has(id)) return;
     this.#writing.add(id);
     this.#later(4, () => {

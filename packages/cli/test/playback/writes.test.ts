@@ -5,7 +5,7 @@ import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import type { Traces } from "../../src/playback/trace-event.ts";
 import { buildWriteEpisode } from "../../src/playback/write-episode.ts";
-import { latestWrite } from "../../src/playback/write-events.ts";
+import { pickRecentWrite } from "../../src/playback/write-events.ts";
 import { transcript } from "./step-claims.ts";
 import { auditFolding } from "./folding-claims.ts";
 import { TracedCluster } from "./traced-cluster.ts";
@@ -13,7 +13,7 @@ import { TracedCluster } from "./traced-cluster.ts";
 function lastWrite(traces: Traces): Episode {
   return buildWriteEpisode(
     traces,
-    latestWrite(traces.records, Infinity) ?? assert.fail("no write"),
+    pickRecentWrite(traces.records, Infinity) ?? assert.fail("no write"),
   );
 }
 

@@ -30,7 +30,7 @@ const ACTIONS: Readonly<Record<string, ClosedPipeAction>> = {
 };
 
 test("when a command writes a file to standard output and the pipe is closed, the command fails", async () => {
-  const around = { environment: {}, commandPrefix: "quorate", script: "" };
+  const around = { environment: {}, commandPrefix: "quorate", scriptPath: "" };
   for (const [words, action] of Object.entries(ACTIONS)) {
     assert.equal((await runHere(printAction, words.split(" "), around)).stdout, action, words);
   }

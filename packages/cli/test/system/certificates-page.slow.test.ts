@@ -91,7 +91,11 @@ class Operator {
       .slice(1)
       .map((word) => (/\.(?:json|key|creds)$/u.test(word) ? this.path(word) : word));
     const environment = { XDG_STATE_HOME: this.path("state"), QUORATE_TIMEOUT: "60s" };
-    const ended = await runHere(TODAY, args, { environment, commandPrefix: "quorate", script: "" });
+    const ended = await runHere(TODAY, args, {
+      environment,
+      commandPrefix: "quorate",
+      scriptPath: "",
+    });
     this.printed += ended.stdout + ended.stderr;
     assert.equal(ended.code, expectedCode, `${command}\n${ended.stdout}${ended.stderr}`);
     return ended;
@@ -134,7 +138,7 @@ async function moveToTls(
   await operator.next("key create");
   const wait = operator.untyped.shift() ?? "";
   for (const node of cluster.nodes) {
-    await node.end("SIGTERM");
+    await node.terminate("SIGTERM");
     node.launch({ flags: [`--cluster-key=${operator.copyKeyTo(node)}`] });
     await node.ready();
     await operator.run(wait);

@@ -13,7 +13,7 @@ test("ClusterMonitor: receives every node's status even if updates arrive faster
   const quorate = await LocalQuorate.prepare(t);
   await quorate.up();
   const endpoints = [0, 1, 2].map((offset) => `127.0.0.1:${quorate.basePort + offset}`);
-  const monitor = new ClusterMonitor({ endpoints, rule: "a test", cluster: null });
+  const monitor = new ClusterMonitor({ endpoints, endpointsSource: "a test", cluster: null });
   t.after(() => monitor.close());
   let looks = 0;
   const look = (): true | null => {

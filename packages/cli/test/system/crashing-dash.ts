@@ -5,7 +5,7 @@ process.exitCode = await runDash({
   endpoints: process.argv.slice(2),
   clusterName: "demo",
   localActions: null,
-  hint: (text) => text,
+  rewriteHint: (text) => text,
   once: false,
   plain: false,
   ascii: false,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { QuorateClient } from "@quorate/client/lib";
 
-import { PAGE_KEYS } from "../../src/keys/ordered-range.ts";
+import { KEYS_PER_PAGE } from "../../src/keys/ordered-range.ts";
 import { jsonDocument } from "../../src/output/json.ts";
 import { recordFields } from "../../src/keys/record-json.ts";
 import { LocalQuorate } from "./local-quorate.ts";
@@ -31,7 +31,7 @@ test("get: streams a long range, and prints the same results as client.list", as
   const run = (line: string): Promise<string> => quorate.succeed(...line.trim().split(/ +/u));
   assert.match(await run("get k --prefix -o json"), /"kvs": \[\],\n/u);
   await Promise.all(
-    Array.from({ length: 2 * PAGE_KEYS + 7 }, (_, at) => client.put(`k${at}`, `${at % 7}`)),
+    Array.from({ length: 2 * KEYS_PER_PAGE + 7 }, (_, at) => client.put(`k${at}`, `${at % 7}`)),
   );
   await client.put("l", "behind the range");
   const list = context.mock.method(QuorateClient.prototype, "list");

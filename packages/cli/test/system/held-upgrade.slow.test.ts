@@ -11,7 +11,7 @@ import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { pause } from "@quorate/testkit/real-time";
-import { releasedLibrary, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, testWithRelease } from "@quorate/testkit/released-programs";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";
@@ -30,7 +30,7 @@ const RELEASES = [
 ] as const;
 
 for (const { release, held, refusal } of RELEASES) {
-  testWith(
+  testWithRelease(
     release,
     "a secure cluster under load is upgraded, rolled back, upgraded again and finalized",
     async (t, released) => {
@@ -45,7 +45,7 @@ for (const { release, held, refusal } of RELEASES) {
       await using newClient = new QuorateClient(shop);
       const writer = new Writer(client, newClient);
       const restart = async (node: Daemon, program: string): Promise<void> => {
-        assert.equal(await node.end("SIGTERM"), 0);
+        assert.equal(await node.terminate("SIGTERM"), 0);
         node.launch({ program });
         await site.succeed("status", "--wait", "healthy");
         await writer.advance();
@@ -100,7 +100,7 @@ for (const { release, held, refusal } of RELEASES) {
 
       await writer.advance();
       await site.assertSameState(writer);
-      await n3.end("SIGTERM");
+      await n3.terminate("SIGTERM");
       n3.launch({ program: released.quorated, mayExit: true });
       await n3.waitForExit();
       assert.match(n3.outputTail, new RegExp(`has format 11.*reads up to ${held}`, "u"));
@@ -129,7 +129,7 @@ class Site {
     // The hooks run in their order, so the folder is removed after the processes in it have ended.
     t.after(async () => {
       if (!t.passed) for (const node of nodes) t.diagnostic(node.outputTail);
-      await Promise.all(nodes.map((node) => node.end()));
+      await Promise.all(nodes.map((node) => node.terminate()));
     });
     const folder = temporaryFolder(t);
     const config = join(folder, "quorate.json");
@@ -159,7 +159,7 @@ class Site {
     return runHere(TODAY, [...options, ...args], {
       environment,
       commandPrefix: "quorate",
-      script: "",
+      scriptPath: "",
     });
   }
 

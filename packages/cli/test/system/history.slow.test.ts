@@ -40,8 +40,11 @@ test("the history, del and revert commands work against a real node", async (con
       stderr: { ...sink, isTTY: piped !== "stderr" },
       environment: { XDG_STATE_HOME: temporaryFolder(context), NO_COLOR: "1" },
       commandPrefix: "quorate",
-      script: "",
-      interrupts: { claim: () => new AbortController().signal, removeHandlers: () => undefined },
+      scriptPath: "",
+      interrupts: {
+        enableGracefulStop: () => new AbortController().signal,
+        removeHandlers: () => undefined,
+      },
     });
     return { code, text };
   };

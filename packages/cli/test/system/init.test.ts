@@ -15,7 +15,7 @@ test("quorate init: the same daemon flags bootstrap a secure cluster, restart it
   const nodes: Daemon[] = [];
   t.after(async () => {
     if (!t.passed) for (const node of nodes) t.diagnostic(node.outputTail);
-    await Promise.all(nodes.map((node) => node.end()));
+    await Promise.all(nodes.map((node) => node.terminate()));
   });
   const folder = temporaryFolder(t);
   const config = join(folder, "quorate.json");
@@ -30,7 +30,11 @@ test("quorate init: the same daemon flags bootstrap a secure cluster, restart it
   writeFileSync(config, JSON.stringify({ ...settings, secure: true, "auto-join": true }));
   const key = serializeClusterKey(await createClusterKey("prod"));
   writeFileSync(join(folder, "key"), key, { mode: 0o600 });
-  const around = { environment: { XDG_STATE_HOME: folder }, commandPrefix: "quorate", script: "" };
+  const around = {
+    environment: { XDG_STATE_HOME: folder },
+    commandPrefix: "quorate",
+    scriptPath: "",
+  };
   const quorate = (...args: string[]): Promise<Ended> =>
     runHere(TODAY, ["--config", config, "--timeout", "2m", ...args], around);
   const succeeds = async (...args: string[]): Promise<string> => {
@@ -53,7 +57,7 @@ test("quorate init: the same daemon flags bootstrap a secure cluster, restart it
     const { stdout } = await quorate("status", "-o", "json");
     return stdout.includes('"waitingFor": "init"') ? stdout : null;
   });
-  assert.equal(await n1.end("SIGTERM"), 0);
+  assert.equal(await n1.terminate("SIGTERM"), 0);
   n1.launch();
 
   writeFileSync(join(folder, "ca.pem"), parseClusterKey(key).ca.join(""));
@@ -64,7 +68,7 @@ test("quorate init: the same daemon flags bootstrap a secure cluster, restart it
   await succeeds("put", "a", "1");
   assert.ok(!existsSync(join(n1.dataDirectory, "waiting.db")));
 
-  await Promise.all(nodes.map((node) => node.end()));
+  await Promise.all(nodes.map((node) => node.terminate()));
   rmSync(n3.dataDirectory, { recursive: true });
   for (const node of nodes) node.launch();
   assert.match(await succeeds("init"), /was already initialized/u);

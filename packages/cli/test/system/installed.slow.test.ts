@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { NODE_FLAGS } from "../../src/local-cluster/processes/node-process.ts";
+import { NODEJS_FLAGS } from "../../src/local-cluster/processes/node-process.ts";
 import { installPackage, unpackInto } from "./installed-package.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
@@ -113,7 +113,7 @@ test("installed package: the launcher passes Node.js tuning flags to the daemon,
   const hook = writeProgram("tell-flags.mjs", "console.log(...process.execArgv); process.exit();");
   const env = { PATH: SYSTEM_PATH, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
   const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });
-  assert.equal(flagsOf(join(installed.home, "bin/quorated.js")), `${NODE_FLAGS.join(" ")}\n`);
+  assert.equal(flagsOf(join(installed.home, "bin/quorated.js")), `${NODEJS_FLAGS.join(" ")}\n`);
   assert.equal(flagsOf(installed.quorate), "\n");
 });
 

@@ -75,8 +75,8 @@ export class LocalQuorate {
     const stateHome = mkdtempSync(join(tmpdir(), "quorate-system-"));
     const claim = await claimPorts(FIRST_PORT, END_PORT, PORTS_EACH);
     // The other ports that hints suggest lie in the same range.
-    const basePort = await findFreeBasePort("127.0.0.1", nodeCount, claim.first);
-    assert.ok(basePort !== null && basePort < claim.first + PORTS_EACH - nodeCount);
+    const basePort = await findFreeBasePort("127.0.0.1", nodeCount, claim.firstPort);
+    assert.ok(basePort !== null && basePort < claim.firstPort + PORTS_EACH - nodeCount);
     const quorate = new LocalQuorate(stateHome, basePort);
     const callOff = onProcessExit(() => quorate.#end());
     context.after(() => {
@@ -100,7 +100,11 @@ export class LocalQuorate {
     if (args.some((word) => NEEDS_OWN_PROCESS.has(word))) return this.runApart(args, input);
     const environment = this.#environment();
     const invocation = { environment, workingDirectory: process.cwd(), script: PROGRAM };
-    const around = { environment, commandPrefix: detectCommandPrefix(invocation), script: PROGRAM };
+    const around = {
+      environment,
+      commandPrefix: detectCommandPrefix(invocation),
+      scriptPath: PROGRAM,
+    };
     return runHere(TODAY, args, around, input);
   }
 

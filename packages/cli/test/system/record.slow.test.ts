@@ -185,8 +185,8 @@ test("a crashed node writes a trace that can be exported as a test", async (t) =
   const quorate = await LocalQuorate.prepare(t);
   const bug = withBug(
     quorate,
-    'state.appendOwn("command", data)',
-    'state.appendOwn("command", data.length > 999 ? null : data)',
+    'state.appendAsLeader("command", data)',
+    'state.appendAsLeader("command", data.length > 999 ? null : data)',
   );
   const file = join(quorate.stateHome, "crash.test.mjs");
   await once(

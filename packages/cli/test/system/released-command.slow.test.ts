@@ -8,7 +8,7 @@ import { op } from "@quorate/client/lib";
 import { Daemons } from "@quorate/testkit/daemons";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { ReleasedPrograms } from "@quorate/testkit/released-programs";
-import { releasedLibrary, RELEASES_0_1, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES_0_1, testWithRelease } from "@quorate/testkit/released-programs";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
@@ -36,7 +36,7 @@ interface Answer {
 
 async function run(program: Program, stateHome: string, args: readonly string[]): Promise<Answer> {
   const environment = { ...process.env, XDG_STATE_HOME: stateHome, NO_COLOR: "1" };
-  const around = { environment, commandPrefix: "quorate", script: "quorate" };
+  const around = { environment, commandPrefix: "quorate", scriptPath: "quorate" };
   const { code, stdout, stderr } = await runHere(program, args, around);
   return { code, printed: stdout === "" ? stderr : stdout };
 }
@@ -227,26 +227,30 @@ async function takeOverLocalCluster(t: TestContext, programs: ReleasedPrograms):
 for (const release of RELEASES_0_1) {
   const commands =
     release === "787ceaa" ? COMMANDS : [COMMANDS[0], ...STORE_COMMANDS, ...COMMANDS.slice(1)];
-  testWith(
+  testWithRelease(
     release,
     "the current CLI still has every command and flag of an earlier release",
     compareHelp,
   );
-  testWith(
+  testWithRelease(
     release,
     "the current CLI keeps every JSON field and exit code of an earlier release",
     (t, programs) => compareJson(t, programs, commands),
   );
-  testWith(release, "the released client library and CLI work with current nodes", useTodaysNodes);
+  testWithRelease(
+    release,
+    "the released client library and CLI work with current nodes",
+    useTodaysNodes,
+  );
 }
-testWith(
+testWithRelease(
   "179b542",
   "the current CLI can manage that release's local cluster and import its export",
   takeOverLocalCluster,
 );
 
 for (const release of RELEASES_0_1) {
-  testWith(
+  testWithRelease(
     release,
     "the old CLI refuses a secure local cluster, and leaves its files untouched",
     async (t, programs) => {

@@ -34,7 +34,7 @@ class Site {
     let site: Site | null = null;
     t.after(async () => {
       if (!t.passed) for (const node of site?.nodes ?? []) t.diagnostic(node.outputTail);
-      await Promise.all(site?.nodes.map((node) => node.end()) ?? []);
+      await Promise.all(site?.nodes.map((node) => node.terminate()) ?? []);
     });
     const quorate = await LocalQuorate.prepare(t);
     site = new Site(new ManualShell(t, quorate));
@@ -80,7 +80,7 @@ class Site {
 
   /** What the page's two loops over the hosts do. */
   async moveDataAside(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.end()));
+    await Promise.all(this.nodes.map((node) => node.terminate()));
     this.#moves += 1;
     for (const node of this.nodes) {
       fs.renameSync(node.dataDirectory, `${node.dataDirectory}.old${this.#moves}`);
@@ -161,7 +161,7 @@ test(
       await site.moveDataAside();
       const running = site.shell.start(RESTORE);
       await reached(site.nodes[1] ?? assert.fail());
-      await Promise.all([running.stop("SIGKILL"), ...site.nodes.map((node) => node.end())]);
+      await Promise.all([running.stop("SIGKILL"), ...site.nodes.map((node) => node.terminate())]);
       const founded = site.nodes.filter((node) =>
         fs.existsSync(join(node.dataDirectory, "raft.db")),
       );

@@ -42,11 +42,14 @@ class Collector {
 export async function runHere(
   program: Program,
   args: readonly string[],
-  around: Pick<ProcessContext, "environment" | "commandPrefix" | "script">,
+  around: Pick<ProcessContext, "environment" | "commandPrefix" | "scriptPath">,
   input: string | Uint8Array = "",
 ): Promise<Ended> {
   const [stdout, stderr] = [new Collector(), new Collector()];
-  const interrupts = { claim: () => new AbortController().signal, removeHandlers: () => undefined };
+  const interrupts = {
+    enableGracefulStop: () => new AbortController().signal,
+    removeHandlers: () => undefined,
+  };
   const stdin = Readable.from([Buffer.from(input)]);
   const code = await program(args, { ...around, stdin, stdout, stderr, interrupts });
   return { code, stdout: String(stdout), stderr: String(stderr) };
@@ -60,5 +63,5 @@ export function runIsolated(
   input = "",
 ): Promise<Ended> {
   const environment = { XDG_STATE_HOME: temporaryFolder(t), ...variables };
-  return runHere(TODAY, args, { environment, commandPrefix: "quorate", script: "" }, input);
+  return runHere(TODAY, args, { environment, commandPrefix: "quorate", scriptPath: "" }, input);
 }

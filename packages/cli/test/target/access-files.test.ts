@@ -51,14 +51,18 @@ async function choose(
           .action(() => runAction((context) => void (target = resolveTarget(context))));
       }),
     [...args, "choose", "--verbose"],
-    { environment: { XDG_STATE_HOME: folder, ...variables }, commandPrefix: "quorate", script: "" },
+    {
+      environment: { XDG_STATE_HOME: folder, ...variables },
+      commandPrefix: "quorate",
+      scriptPath: "",
+    },
   );
   return { ...ended, ...(target === undefined ? {} : { target }) };
 }
 
 async function rulesOf(args: readonly string[], variables: object = {}): Promise<string> {
   const { target, stderr } = await choose(args, variables);
-  return target === undefined ? stderr : `${target.rule}; ${target.credentialsSource}`;
+  return target === undefined ? stderr : `${target.endpointsSource}; ${target.credentialsSource}`;
 }
 
 test("--config supplies the members, the cluster ID and a key path relative to the configuration file", async () => {

@@ -13,7 +13,7 @@ async function adviceFor(code: RequestErrorCode, reason: ErrorReason | null): Pr
   const refusal = new AnswerError({ ...reply, code, reason, outcome, message });
   const attempts = [{ endpoint: "n1:7001", nodeId: "n1", error: refusal }];
   const error = new RequestError(code, outcome, { message, attempts });
-  const target = { endpoints: [], rule: "", cluster: null };
+  const target = { endpoints: [], endpointsSource: "", cluster: null };
   return (await explainFailure({ error, target, tookMs: 1, isWrite: true })).remedies.join();
 }
 

@@ -10,9 +10,9 @@ import { explainFailure } from "../../src/target/request-failure.ts";
 import { DEFAULT_ENDPOINT_SOURCE, noReplyError } from "../../src/target/unreachable.ts";
 import type { Target } from "../../src/cluster/target.ts";
 
-const targetAt = (port: number, rule: string): Target => ({
+const targetAt = (port: number, endpointsSource: string): Target => ({
   endpoints: [`127.0.0.1:${port}`],
-  rule,
+  endpointsSource,
   cluster: null,
 });
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { AccessInfo, KeyPermission } from "@quorate/wire";
 
-import { planAccess } from "../../src/transfer/etcd/access-plan.ts";
+import { planAccessImport } from "../../src/transfer/etcd/access-plan.ts";
 
 const ONE_KEY: KeyPermission = { type: "read", key: Buffer.from("a"), rangeEnd: Buffer.alloc(0) };
 const OPEN_END: KeyPermission = { ...ONE_KEY, rangeEnd: Buffer.of(0) };
@@ -25,7 +25,7 @@ test("import --users: skips a role or user if a name clash in the target cluster
     ["ann", [...names, "new"]],
     ["old", ["root"]],
   ]);
-  const plan = planAccess({ roles, users }, here);
+  const plan = planAccessImport({ roles, users }, here);
   assert.deepEqual(plan.roles, [
     [
       { kind: "addRole", role: "new" },

@@ -4,10 +4,10 @@ import { test } from "node:test";
 
 import { CommandError } from "../../src/shell/errors.ts";
 import { readKeys } from "../../src/transfer/read-keys.ts";
-import { endLine, headLine, keyLine } from "../../src/transfer/record-line.ts";
+import { formatEndLine, formatHeaderLine, formatKeyLine } from "../../src/transfer/record-line.ts";
 
 const NO_BYTES = new Uint8Array(0);
-const HEAD = headLine({ revision: 7, prefix: NO_BYTES });
+const HEAD = formatHeaderLine({ revision: 7, prefix: NO_BYTES });
 
 /** The file's records, as `key=value@line`. */
 async function keysOf(file: string | Uint8Array): Promise<string[]> {
@@ -37,7 +37,7 @@ test("import accepts JSON lines with blank lines, a BOM, CRLF line ends or UTF-1
   assert.deepEqual(await keysOf(lines.join("\n")), expected);
   assert.deepEqual(await keysOf(`\u{FEFF}${lines.join("\r\n")}\r\n\r\n`), expected);
   assert.deepEqual(await keysOf(Buffer.from(`\u{FEFF}${lines.join("\n")}`, "utf16le")), expected);
-  const whole = HEAD + keyLine(record("a", "1")) + endLine(1);
+  const whole = HEAD + formatKeyLine(record("a", "1")) + formatEndLine(1);
   assert.deepEqual(await keysOf(`${whole}\u{FEFF}${whole}`), ["a=1@2", "a=1@5"]);
 });
 
@@ -46,7 +46,7 @@ test("values round-trip through export and import byte for byte", async () => {
   for (const text of texts) {
     for (const encoding of ["latin1", "utf8"] as const) {
       const value = Buffer.from(text, encoding);
-      const line = keyLine({ ...record("k", ""), value });
+      const line = formatKeyLine({ ...record("k", ""), value });
       assert.deepEqual(await keysOf(line), [`k=${value.toString("latin1")}@1`]);
       assert.equal(
         line.trimEnd().split(/[\r\n\u0085\u2028]/u).length,
@@ -58,7 +58,8 @@ test("values round-trip through export and import byte for byte", async () => {
 });
 
 test("import detects an export that is truncated at any position", async () => {
-  const whole = HEAD + keyLine(record("a", "1")) + keyLine(record("b", "2")) + endLine(2);
+  const whole =
+    HEAD + formatKeyLine(record("a", "1")) + formatKeyLine(record("b", "2")) + formatEndLine(2);
   assert.equal(await importError(whole.trimEnd()), "no fault");
   for (let end = HEAD.length; end < whole.length - 2; end++) {
     assert.match(
@@ -70,7 +71,7 @@ test("import detects an export that is truncated at any position", async () => {
   assert.match(await importError("\r\n"), /^there is nothing to import/u);
   assert.match(await importError(`${HEAD}{"count":NaN}`), /^line 2 is not valid JSON/u);
   assert.match(
-    await importError(HEAD + endLine(1)),
+    await importError(HEAD + formatEndLine(1)),
     /^line 2 declares 1 keys, but the export has 0/u,
   );
   assert.match(
@@ -124,7 +125,7 @@ test("import rejects an overlong line without buffering the whole input", async 
   assert.ok(read < 20);
 });
 
-function record(key: string, value: string): Parameters<typeof keyLine>[0] {
+function record(key: string, value: string): Parameters<typeof formatKeyLine>[0] {
   return {
     key: Buffer.from(key),
     value: Buffer.from(value),

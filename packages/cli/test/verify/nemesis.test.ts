@@ -13,13 +13,16 @@ import { Nemesis } from "../../src/verify/nemesis.ts";
 test("quorate verify: records the recovery time even if writes resume before inject() returns", async (context) => {
   const availability = new Availability(realTimeMs());
   const controller = new AbortController();
-  const monitor = new ClusterMonitor({ endpoints: [], rule: "a test", cluster: null }, 1);
+  const monitor = new ClusterMonitor(
+    { endpoints: [], endpointsSource: "a test", cluster: null },
+    1,
+  );
   const client = new QuorateClient({ endpoints: ["127.0.0.1:1"] });
   context.after(() => Promise.all([monitor.close(), client.close()]));
   /** A fault during whose confirmation a write is already served. The run ends after it. */
   const fault: FaultKind = {
     name: "quick",
-    holdMs: { min: 1, max: 1 },
+    durationRangeMs: { min: 1, max: 1 },
     checkSupported: () => true,
     inject: () => {
       const callMs = realTimeMs();

@@ -61,15 +61,18 @@ test("workload: hot keys are replaced over time, so that each key's history stay
 
 test("history recording: rounding timestamps to microseconds never makes one client's consecutive operations overlap", () => {
   const clock = new OperationClock();
-  assert.deepEqual(clock.record({ callMs: 1.0005, returnMs: 1.0102 }), {
+  assert.deepEqual(clock.toRecordedTimes({ callMs: 1.0005, returnMs: 1.0102 }), {
     call: 1000,
     return: 1011,
   });
-  assert.deepEqual(clock.record({ callMs: 1.0104, returnMs: 1.0106 }), {
+  assert.deepEqual(clock.toRecordedTimes({ callMs: 1.0104, returnMs: 1.0106 }), {
     call: 1011,
     return: 1011,
   });
-  assert.deepEqual(clock.record({ callMs: 1.5009, returnMs: 2 }), { call: 1500, return: 2000 });
+  assert.deepEqual(clock.toRecordedTimes({ callMs: 1.5009, returnMs: 2 }), {
+    call: 1500,
+    return: 2000,
+  });
 });
 
 test("availability tracker: measures the longest write outage and the time until writes resume", async () => {

@@ -211,7 +211,10 @@ test("'quorate why': when run without arguments, does not treat past elections a
 });
 
 test("'quorate why' without arguments reports a configured host that is not a member", () => {
-  const { verdict, causes } = diagnose({ ...evidenceOf(), absentHosts: ["n4 is absent"] }, NOON);
+  const { verdict, causes } = diagnose(
+    { ...evidenceOf(), nonMemberHostNotes: ["n4 is absent"] },
+    NOON,
+  );
   assert.match(verdict, /^The cluster works, but not on all its hosts/u);
   assert.equal(causes[0]?.text, "n4 is absent");
 });

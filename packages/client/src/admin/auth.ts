@@ -14,14 +14,14 @@ import { callRequest } from "../connection/call-request.ts";
 import { type ClientCalls, rejectOnThrow } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import {
-  LIMIT_OPTIONS,
+  CANCELLATION_OPTION_NAMES,
   PassedOptions,
   type RequestLimits,
-  wholeNumber,
+  requireWholeNumber,
 } from "../arguments/options-argument.ts";
 import { surveyNodes } from "../connection/survey.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
+import { trackRemainingLimits, toRequestOptions } from "../store/call-scope.ts";
 import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { Fields } from "../arguments/option-rules.ts";
@@ -52,7 +52,10 @@ export interface RevokeCertificateOptions extends RequestOptions {
 }
 
 export interface AuthChangeOptions extends RequestOptions {
-  /** If `requireTls` would lock out connected clients: `false` refuses, `true` proceeds, and the default proceeds with a warning. */
+  /**
+   * If `requireTls` would lock out connected clients: `false` refuses, `true` proceeds, and the
+   * default proceeds with a warning.
+   */
   readonly force?: boolean;
 }
 
@@ -65,7 +68,7 @@ export interface AuthChangeResult {
 }
 
 const STATUS_TIMEOUT_MS = 1000;
-const ADD_USER_OPTIONS = [...LIMIT_OPTIONS, "password", "roles"];
+const ADD_USER_OPTIONS = [...CANCELLATION_OPTION_NAMES, "password", "roles"];
 
 /**
  * Manages users, roles and permissions. Changes need the role `root` or the cluster key. A change is
@@ -96,7 +99,7 @@ export class Auth {
           roles,
         }),
       });
-      const limits = this.#calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+      const limits = this.#calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
       return this.#calls.call(0, limits, request);
     });
   }
@@ -112,15 +115,15 @@ export class Auth {
     options: OrDefault<AuthChangeOptions> = {},
   ): Promise<AuthChangeResult> {
     return rejectOnThrow(() =>
-      this.#change(changes, new PassedOptions(options, [...LIMIT_OPTIONS, "force"])),
+      this.#change(changes, new PassedOptions(options, [...CANCELLATION_OPTION_NAMES, "force"])),
     );
   }
 
   /** Adds a user, or fails with `userExists` if the name is taken. */
   addUser(user: string, options: OrDefault<AddUserOptions> = {}): Promise<AuthChangeResult> {
     return rejectOnThrow(() => {
-      const password: unknown = options;
-      if (typeof password === "string") throw invalidError("options: expected { password }");
+      const untypedOptions: unknown = options;
+      if (typeof untypedOptions === "string") throw invalidError("options: expected { password }");
       const passedOptions = new PassedOptions(options, ADD_USER_OPTIONS);
       const roles = passedOptions.get("roles") ?? [];
       if (!Array.isArray(roles)) throw invalidError("roles: expected an array of role names");
@@ -136,8 +139,13 @@ export class Auth {
    */
   async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     accessChangesArgument([{ kind: "deleteUser", user }]);
-    const remaining = this.#remainingOptions(new PassedOptions(options, LIMIT_OPTIONS));
-    return await this.change(userDeletion(await this.info(remaining()), user), remaining());
+    const remainingOptions = this.#remainingOptions(
+      new PassedOptions(options, CANCELLATION_OPTION_NAMES),
+    );
+    return await this.change(
+      userDeletion(await this.info(remainingOptions()), user),
+      remainingOptions(),
+    );
   }
 
   /**
@@ -151,20 +159,25 @@ export class Auth {
   ): Promise<AuthChangeResult> {
     const changes = [{ kind: "revokeCertificate", user, serial }] as const;
     accessChangesArgument(changes);
-    const passedOptions = new PassedOptions(options, [...LIMIT_OPTIONS, "ownCa"]);
-    const remaining = this.#remainingOptions(passedOptions);
+    const passedOptions = new PassedOptions(options, [...CANCELLATION_OPTION_NAMES, "ownCa"]);
+    const remainingOptions = this.#remainingOptions(passedOptions);
     if (!passedOptions.flag("ownCa", false)) {
-      const found = (await this.info(remaining())).users.find(({ name }) => name === user);
-      if (found !== undefined && certificateStanding(found, serial) === "unknown") {
+      const userInfo = (await this.info(remainingOptions())).users.find(
+        ({ name }) => name === user,
+      );
+      if (userInfo !== undefined && certificateStanding(userInfo, serial) === "unknown") {
         throw invalidError(
           `user ${user} has no certificate ${serial}: pass ownCa if your own CA issued it`,
         );
       }
     }
-    return await this.change(changes, remaining());
+    return await this.change(changes, remainingOptions());
   }
 
-  /** Sets a password, or removes it with null. Connections that used the old one are no longer authenticated. */
+  /**
+   * Sets a password, or removes it with null. Connections that used the old one are no longer
+   * authenticated.
+   */
   setPassword(
     user: string,
     password: string | null,
@@ -225,34 +238,37 @@ export class Auth {
    * requests share one timeout.
    */
   #remainingOptions(passedOptions: PassedOptions): () => RequestOptions {
-    const remaining = limitsLeft(
+    const remainingLimits = trackRemainingLimits(
       this.#calls.context.platform.stack,
       this.#calls.limitsOf(passedOptions),
     );
-    return () => toRequestOptions(remaining());
+    return () => toRequestOptions(remainingLimits());
   }
 
   async #change(changes: unknown, passedOptions: PassedOptions): Promise<AuthChangeResult> {
-    const checked = accessChangesArgument(changes);
+    const validatedChanges = accessChangesArgument(changes);
     const request = callRequest("ChangeAccess", {
       verb: "change of users or roles",
-      fields: () => ({ changes: checked }),
+      fields: () => ({ changes: validatedChanges }),
       read: ({ accessRevision }) => ({ accessRevision }),
     });
     let limits = this.#calls.limitsOf(passedOptions);
-    if (checked.some(({ kind }) => kind === "requireTls") && !passedOptions.flag("force", false)) {
-      const remaining = limitsLeft(this.#calls.context.platform.stack, limits);
+    if (
+      validatedChanges.some(({ kind }) => kind === "requireTls") &&
+      !passedOptions.flag("force", false)
+    ) {
+      const remainingLimits = trackRemainingLimits(this.#calls.context.platform.stack, limits);
       const client = await this.#findPlaintextClient(limits);
       if (client !== null) {
-        const who = `plaintext clients, such as ${client}: give them credentials`;
+        const clientsAndRemedy = `plaintext clients, such as ${client}: give them credentials`;
         // Without `force`, only warn: programs written for release 0.3 do not pass that option, and
         // expect the change to succeed.
         if (passedOptions.get("force") === false) {
-          throw invalidError(`requiring TLS would lock out ${who}, or pass force`);
+          throw invalidError(`requiring TLS would lock out ${clientsAndRemedy}, or pass force`);
         }
-        this.#calls.context.platform.warn?.(`requiring TLS locks out ${who}`);
+        this.#calls.context.platform.warn?.(`requiring TLS locks out ${clientsAndRemedy}`);
       }
-      limits = remaining();
+      limits = remainingLimits();
     }
     return await this.#calls.call(0, limits, request);
   }
@@ -274,7 +290,10 @@ function invalidError(message: string): RequestError {
   return new RequestError("invalid", "notApplied", { message });
 }
 
-/** Validates a list of `AuthChange`s, and converts it for the protocol. @throws RequestError `invalid`. */
+/**
+ * Validates a list of `AuthChange`s, and converts it for the protocol. @throws RequestError
+ * `invalid`.
+ */
 function accessChangesArgument(changes: unknown): AccessChange[] {
   if (!Array.isArray(changes) || changes.length === 0) {
     throw invalidArgument("changes", changes, "an array of at least one change");
@@ -356,7 +375,12 @@ function parseCertificate(certificate: unknown): UserCertificate {
   if (typeof issuer !== "string") throw invalidArgument("certificate.issuer", issuer, "a CA's id");
   return {
     serial: parseSerial(serial),
-    expiresAtMs: wholeNumber("certificate.expiresAtMs", expiresAtMs, 0, Number.MAX_SAFE_INTEGER),
+    expiresAtMs: requireWholeNumber(
+      "certificate.expiresAtMs",
+      expiresAtMs,
+      0,
+      Number.MAX_SAFE_INTEGER,
+    ),
     issuer,
   };
 }

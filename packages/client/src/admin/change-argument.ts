@@ -6,13 +6,13 @@ import {
   type NodeId,
 } from "@quorate/wire";
 import { endpointArgument } from "../arguments/endpoint-argument.ts";
-import { CHANGE_RULES } from "../arguments/foreign-options.ts";
+import { MEMBER_CHANGE_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PASS_AS_OPTION, rejectMisplaced } from "../arguments/misplaced-options.ts";
 import { type Fields, enforceOptionRules } from "../arguments/option-rules.ts";
 
-const KINDS = '"add", "promote", "remove", "replace" or "updateAddress"';
-const RULES_MAX = 1024;
+const CHANGE_KINDS_TEXT = '"add", "promote", "remove", "replace" or "updateAddress"';
+const LINK_FAULTS_MAX = 1024;
 
 const CHANGE_FIELDS = ["kind", "id", "address", "asLearner", "withId"];
 const CHANGE_OPTIONS = ["expectedConfigurationIndex", "force", "dryRun", "timeoutMs", "signal"];
@@ -45,34 +45,40 @@ export function changeArgument(change: unknown, options: unknown): MembersChange
     other: fields,
     advice: "set it in the change",
   });
-  if (fields["kind"] === "add") enforceOptionRules("change", fields, CHANGE_FIELDS, CHANGE_RULES);
+  if (fields["kind"] === "add") {
+    enforceOptionRules("change", fields, CHANGE_FIELDS, MEMBER_CHANGE_RULES);
+  }
   const { kind } = fields as { readonly kind?: unknown };
-  const id = (): NodeId => nodeIdArgument("change.id", fields["id"]);
-  const address = (): string => endpointArgument("change.address", fields["address"]);
+  const readId = (): NodeId => nodeIdArgument("change.id", fields["id"]);
+  const readAddress = (): string => endpointArgument("change.address", fields["address"]);
   switch (kind) {
     case "add": {
       const asLearner = fields["asLearner"] ?? false;
-      if (typeof asLearner === "boolean") return { kind, id: id(), address: address(), asLearner };
+      if (typeof asLearner === "boolean") {
+        return { kind, id: readId(), address: readAddress(), asLearner };
+      }
       throw invalidArgument("change.asLearner", asLearner, "true or false");
     }
     case "promote":
     case "remove":
-      return { kind, id: id() };
+      return { kind, id: readId() };
     case "replace": {
       const withId = nodeIdArgument("change.withId", fields["withId"]);
-      return { kind, id: id(), withId, address: address() };
+      return { kind, id: readId(), withId, address: readAddress() };
     }
     case "updateAddress":
-      return { kind, id: id(), address: address() };
+      return { kind, id: readId(), address: readAddress() };
     default:
-      throw invalidArgument("change.kind", kind, KINDS);
+      throw invalidArgument("change.kind", kind, CHANGE_KINDS_TEXT);
   }
 }
 
 /** Validates link faults. @throws RequestError `invalid`. */
 export function faultsArgument(rules: unknown): LinkFault[] {
-  const isList = Array.isArray(rules) && rules.length <= RULES_MAX;
-  if (!isList) throw invalidArgument("rules", rules, `an array of at most ${RULES_MAX} faults`);
+  const isList = Array.isArray(rules) && rules.length <= LINK_FAULTS_MAX;
+  if (!isList) {
+    throw invalidArgument("rules", rules, `an array of at most ${LINK_FAULTS_MAX} faults`);
+  }
   return rules.map((rule, at) => faultArgument(`rules[${at}]`, rule));
 }
 

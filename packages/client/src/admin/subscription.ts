@@ -9,9 +9,9 @@ import { ConnectionError } from "@quorate/wire/net";
 import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { LinkRequest, NodeLink } from "../connection/node-link.ts";
-import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
+import { PassedOptions, requireWholeNumber } from "../arguments/options-argument.ts";
 import { AnswerError } from "../runtime/request-error.ts";
-import { inThisContext } from "../runtime/async-context.ts";
+import { bindToCurrentAsyncContext } from "../runtime/async-context.ts";
 
 /** Callbacks for a node's stream. None is called synchronously from `subscribe`. */
 export interface SubscriptionHandlers {
@@ -57,7 +57,7 @@ const RATE_MAX_HZ = 50;
  * The handler names. They are the keys of a record, so that the compiler checks that none is
  * missing.
  */
-const HANDLERS: Readonly<Record<keyof SubscriptionHandlers, true>> = {
+const HANDLER_NAMES: Readonly<Record<keyof SubscriptionHandlers, true>> = {
   onState: true,
   onDelta: true,
   onEvents: true,
@@ -67,16 +67,16 @@ const HANDLERS: Readonly<Record<keyof SubscriptionHandlers, true>> = {
 };
 
 /** @throws RequestError `invalid` unless every handler is a function. */
-export function handlersArgument(handlers: unknown): SubscriptionHandlers {
+export function parseHandlers(handlers: unknown): SubscriptionHandlers {
   if (typeof handlers !== "object" || handlers === null) {
     throw invalidArgument(
       "handlers",
       handlers,
-      `an object with ${Object.keys(HANDLERS).join(", ")}`,
+      `an object with ${Object.keys(HANDLER_NAMES).join(", ")}`,
     );
   }
   const given = handlers as Readonly<Record<string, unknown>>;
-  for (const name of Object.keys(HANDLERS)) {
+  for (const name of Object.keys(HANDLER_NAMES)) {
     if (typeof given[name] === "function") continue;
     throw invalidArgument(`handlers.${name}`, given[name], "a function");
   }
@@ -87,19 +87,22 @@ export function handlersArgument(handlers: unknown): SubscriptionHandlers {
 export function parseStreamSettings(options: unknown): StreamSettings {
   const passed = new PassedOptions(options, ["resume", "eventBacklogMax", "stateRateMaxHz"]);
   return {
-    resume: resumeArgument(passed.get("resume")),
-    eventBacklogMax: passed.count("eventBacklogMax", 0) ?? 0,
-    stateRateMaxHz: passed.count("stateRateMaxHz", 1, RATE_MAX_HZ) ?? RATE_DEFAULT_HZ,
+    resume: parseResumePoint(passed.get("resume")),
+    eventBacklogMax: passed.integer("eventBacklogMax", 0) ?? 0,
+    stateRateMaxHz: passed.integer("stateRateMaxHz", 1, RATE_MAX_HZ) ?? RATE_DEFAULT_HZ,
   };
 }
 
-function resumeArgument(resume: unknown): ResumePoint | null {
+function parseResumePoint(resume: unknown): ResumePoint | null {
   if (resume === null) return null;
   const { bootId, sequence } = resume as Readonly<Record<keyof ResumePoint, unknown>>;
   if (typeof bootId !== "string" || !isIdentifier(bootId)) {
     throw invalidArgument("resume", resume, "the resume property of an earlier subscription");
   }
-  return { bootId, sequence: wholeNumber("resume.sequence", sequence, 0, Number.MAX_SAFE_INTEGER) };
+  return {
+    bootId,
+    sequence: requireWholeNumber("resume.sequence", sequence, 0, Number.MAX_SAFE_INTEGER),
+  };
 }
 
 /** A stream of one node's state and events. */
@@ -137,8 +140,8 @@ export class LinkSubscription implements Subscription, ClientResource {
     this.#request = link.request(
       (requestId) => ({ type: "Subscribe", requestId, resume, stateRateMaxHz, eventBacklogMax }),
       {
-        onReply: inThisContext((reply) => this.#receive(reply)),
-        onFailure: inThisContext((error) => this.#disconnect(error)),
+        onReply: bindToCurrentAsyncContext((reply) => this.#receive(reply)),
+        onFailure: bindToCurrentAsyncContext((error) => this.#disconnect(error)),
       },
     );
   }

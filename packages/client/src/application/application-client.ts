@@ -53,7 +53,7 @@ interface ByteClient {
 export function createApplicationClient<Definition extends ApplicationTypes>(
   client: ByteClient,
 ): ApplicationClient<Definition> {
-  const untyped: unknown = {
+  const untypedClient: unknown = {
     async apply(name: string, input: unknown, options?: RequestOptions) {
       return decodeReply(await client.apply(encodeCall(name, input), options), "unknown");
     },
@@ -62,7 +62,7 @@ export function createApplicationClient<Definition extends ApplicationTypes>(
       return reply === null ? null : decodeReply(reply, "notApplied");
     },
   };
-  return untyped as ApplicationClient<Definition>;
+  return untypedClient as ApplicationClient<Definition>;
 }
 
 function encodeCall(name: string, input: unknown): Uint8Array {

@@ -11,14 +11,14 @@ import {
   unflatten,
   unpackData,
 } from "@quorate/wire";
-import { type Check, isThenable, errorMessage } from "../recipes/decoder.ts";
+import { type ValidateFunction, isThenable, errorMessage } from "../recipes/decoder.ts";
 import type { HandlerContext, TypedApplication } from "./application-types.ts";
 import { FailureLog } from "./failure-log.ts";
 import { RefusalError } from "./refusal-error.ts";
 import { StateTransaction } from "./state-transaction.ts";
 
 export interface Handler {
-  readonly validateInput: Check<unknown>;
+  readonly validateInput: ValidateFunction<unknown>;
   readonly run: (state: unknown, input: unknown, context?: HandlerContext) => unknown;
 }
 
@@ -37,10 +37,10 @@ interface CheckedCall {
   readonly input: unknown;
 }
 
-const REJECTION_MAX_BYTES = 65_536;
+const VALIDATION_ERROR_REPLY_MAX_BYTES = 65_536;
 const INPUT_MAX_DEPTH = 64;
 const INPUT_MAX_VALUES = 1_000_000;
-const REASON_MAX_LENGTH = 1000;
+const ERROR_MESSAGE_MAX_LENGTH = 1000;
 
 /**
  * Runs the command and query handlers of a `defineApplication` state machine on one member. A
@@ -69,13 +69,17 @@ export class DeclaredApplication implements TypedApplication {
 
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array {
     if (readReplyStatus(command) !== null) return command;
-    const reply = this.#call("command", command, context ?? { index: 0, timeMs: 0 }) as Uint8Array;
+    const reply = this.#runHandler(
+      "command",
+      command,
+      context ?? { index: 0, timeMs: 0 },
+    ) as Uint8Array;
     if (context !== undefined) this.#failures.note(reply, context);
     return reply;
   }
 
   query(query: Uint8Array): Uint8Array | null {
-    return this.#call("query", query);
+    return this.#runHandler("query", query);
   }
 
   save(): Uint8Array {
@@ -90,9 +94,11 @@ export class DeclaredApplication implements TypedApplication {
     if (this.#declaredFields.every((field) => savedFields.includes(field))) return;
     // The snapshot lacks fields that this version declares. Add them in declaration order, so that
     // the state equals that of a member which replayed the whole log.
-    const initial = Object.entries(unpackData(this.#declaration.initialState) as State);
-    const kept = initial.filter(([key]) => Object.hasOwn(state, key) || !savedFields.includes(key));
-    const merged = { ...Object.fromEntries(kept), ...state };
+    const initialEntries = Object.entries(unpackData(this.#declaration.initialState) as State);
+    const existingOrNewEntries = initialEntries.filter(
+      ([key]) => Object.hasOwn(state, key) || !savedFields.includes(key),
+    );
+    const merged = { ...Object.fromEntries(existingOrNewEntries), ...state };
     // Update the state object in place, because it may contain references to itself.
     for (const key of Object.keys(state)) Reflect.deleteProperty(state, key);
     Object.defineProperties(state, Object.getOwnPropertyDescriptors(merged));
@@ -123,7 +129,7 @@ export class DeclaredApplication implements TypedApplication {
   #validateBeforePropose(command: Uint8Array): Uint8Array {
     const callOrErrorReply = this.#parseCall("command", command);
     if ("handler" in callOrErrorReply) return command;
-    if (callOrErrorReply.length <= REJECTION_MAX_BYTES) return callOrErrorReply;
+    if (callOrErrorReply.length <= VALIDATION_ERROR_REPLY_MAX_BYTES) return callOrErrorReply;
     return encodeTypedReply("invalid", `the call of "${readCallName(command)}" is not valid`);
   }
 
@@ -144,7 +150,7 @@ export class DeclaredApplication implements TypedApplication {
     try {
       const input = requireSynchronous(
         "schema",
-        handler.validateInput(limitInput(readCallInput(call, name))),
+        handler.validateInput(requireInputWithinLimits(readCallInput(call, name))),
       );
       // Deep-copy the validated input, because it may share objects with the schema, such as a
       // default value.
@@ -154,7 +160,11 @@ export class DeclaredApplication implements TypedApplication {
     }
   }
 
-  #call(kind: "command" | "query", call: Uint8Array, context?: HandlerContext): Uint8Array | null {
+  #runHandler(
+    kind: "command" | "query",
+    call: Uint8Array,
+    context?: HandlerContext,
+  ): Uint8Array | null {
     const callOrErrorReply = this.#parseCall(kind, call);
     if (!("handler" in callOrErrorReply)) return callOrErrorReply;
     const { name, handler, input } = callOrErrorReply;
@@ -164,9 +174,9 @@ export class DeclaredApplication implements TypedApplication {
         "handler",
         handler.run(transaction.view(this.#state), input, context),
       );
-      transaction.finish();
+      transaction.writeBackAndClose();
       if (kind === "query" && (result === undefined || result === null)) return null;
-      const reply = encodeTypedReply("ok", result, { originals: transaction.originals });
+      const reply = encodeTypedReply("ok", result, { originals: transaction.originalByView });
       transaction.commit();
       return reply;
     } catch (error) {
@@ -188,7 +198,10 @@ function errorReply(status: "invalid" | "failed", summary: string, error: unknow
   try {
     return error instanceof RefusalError
       ? encodeTypedReply("refused", [error.refusal, error.message])
-      : encodeTypedReply(status, `${summary}: ${errorMessage(error).slice(0, REASON_MAX_LENGTH)}`);
+      : encodeTypedReply(
+          status,
+          `${summary}: ${errorMessage(error).slice(0, ERROR_MESSAGE_MAX_LENGTH)}`,
+        );
   } catch {
     // Anything can be thrown, including a value that has no text.
     return encodeTypedReply(status, summary);
@@ -207,7 +220,7 @@ function requireSynchronous(what: string, result: unknown): unknown {
  * overflow the stack on some members only, and shared references could make a small input take
  * practically forever to validate.
  */
-function limitInput(input: unknown): unknown {
+function requireInputWithinLimits(input: unknown): unknown {
   let count = 0;
   const visit = (value: unknown, depth: number): void => {
     if (++count > INPUT_MAX_VALUES) throw new Error(`it has more than ${INPUT_MAX_VALUES} values`);

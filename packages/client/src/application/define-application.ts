@@ -1,6 +1,6 @@
 import { types } from "node:util";
 import { dataKind, isCallName, isScalar, packData } from "@quorate/wire";
-import { type Validator, validatorArgument } from "../recipes/decoder.ts";
+import { type Validator, toValidateFunction } from "../recipes/decoder.ts";
 import type { ApplicationDefinition } from "./application-types.ts";
 import { type Declaration, DeclaredApplication, type Handler } from "./declared-application.ts";
 
@@ -37,7 +37,7 @@ function define(declaration: Declaration): unknown {
       throw new TypeError(`${label} must be synchronous`);
     }
     const validateInput =
-      args.length > 1 ? validatorArgument(args[0] as Validator<unknown>) : requireNoInput;
+      args.length > 1 ? toValidateFunction(args[0] as Validator<unknown>) : requireNoInput;
     return define({
       ...declaration,
       [kind]: new Map(declaration[kind]).set(name, { validateInput, run }),

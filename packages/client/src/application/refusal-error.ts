@@ -1,5 +1,5 @@
 import { RequestError } from "../runtime/request-error.ts";
-import { shareAcrossCopies } from "../runtime/shared-class.ts";
+import { enableInstanceofAcrossLibraryCopies } from "../runtime/shared-class.ts";
 
 /**
  * The error with which a typed application (a user-defined state machine) refuses a call. Its
@@ -8,7 +8,7 @@ import { shareAcrossCopies } from "../runtime/shared-class.ts";
  */
 export class RefusalError extends RequestError {
   static {
-    shareAcrossCopies(this, "RefusalError");
+    enableInstanceofAcrossLibraryCopies(this, "RefusalError");
   }
 
   /** The application's own name for the cause, such as `noFunds`. */

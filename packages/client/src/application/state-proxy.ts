@@ -80,12 +80,12 @@ function refuseReflection(): never {
 }
 
 function setInArray(array: unknown[], key: string, value: unknown, access: StateAccess): void {
-  const text = key === "length" ? String(value) : key;
-  if (!/^(?:0|[1-9]\d*)$/u.test(text) || Number(text) > array.length) {
+  const indexOrLength = key === "length" ? String(value) : key;
+  if (!/^(?:0|[1-9]\d*)$/u.test(indexOrLength) || Number(indexOrLength) > array.length) {
     throw notDataError("a gap or an extra property in an array", key);
   }
-  if (key === "length") access.splice(array, Number(text), Infinity, []);
-  else access.splice(array, Number(text), 1, [value]);
+  if (key === "length") access.splice(array, Number(indexOrLength), Infinity, []);
+  else access.splice(array, Number(indexOrLength), 1, [value]);
 }
 
 /** Replaces array methods whose built-in versions would move every item through the proxy. */
@@ -96,16 +96,16 @@ function arrayMethods(array: unknown[], access: StateAccess): Methods {
   };
   // Searches compare the objects behind the proxies. Otherwise a handler would not find an object
   // that it has just stored, because the array returns it as a proxy.
-  const search =
+  const createSearchMethod =
     (method: "includes" | "indexOf" | "lastIndexOf") =>
     (item: unknown, ...from: [number?]) => {
       const items = isScalar(item) ? array : array.map((one) => access.original(one));
       return items[method](access.original(item), ...from);
     };
   return {
-    includes: search("includes"),
-    indexOf: search("indexOf"),
-    lastIndexOf: search("lastIndexOf"),
+    includes: createSearchMethod("includes"),
+    indexOf: createSearchMethod("indexOf"),
+    lastIndexOf: createSearchMethod("lastIndexOf"),
     push: (...items: unknown[]) => insert(array.length, items),
     unshift: (...items: unknown[]) => insert(0, items),
     pop: () => access.splice(array, Math.max(0, array.length - 1), 1, [])[0],
@@ -142,8 +142,8 @@ function collectionMethods(
     clear() {
       for (const key of target.keys()) access.delete(target, key);
     },
-    forEach(visit: (...args: unknown[]) => void, self: unknown) {
-      for (const [key, value] of entries()) visit.call(self, value, key, access.view(target));
+    forEach(visit: (...args: unknown[]) => void, thisArg: unknown) {
+      for (const [key, value] of entries()) visit.call(thisArg, value, key, access.view(target));
     },
   };
   if (target instanceof Set) return Object.assign(methods, { add: (key: unknown) => set(key) });

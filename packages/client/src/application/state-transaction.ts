@@ -12,8 +12,8 @@ import { asEntries, UndoLog } from "./undo-log.ts";
  */
 export class StateTransaction implements StateAccess {
   /** Maps each view (the proxy or copy that the handler gets) to the object behind it. */
-  readonly originals: Map<unknown, object> = new Map();
-  readonly #views = new Map<unknown, object>();
+  readonly originalByView: Map<unknown, object> = new Map();
+  readonly #viewByOriginal = new Map<unknown, object>();
   /**
    * "Handler objects": objects from outside the state that the handler stored in it, like `user` in
    * `state.owner = user`. They are copied only at commit, because the handler may still change
@@ -39,38 +39,38 @@ export class StateTransaction implements StateAccess {
   view(value: unknown): unknown {
     if (isScalar(value)) return value;
     if (this.#handlerObjects.has(value)) return this.#viewHandlerObject(value);
-    let view = this.#views.get(value);
+    let view = this.#viewByOriginal.get(value);
     if (view === undefined) {
       // Dates and byte arrays are copied instead of proxied, because native code does not accept a
       // proxy for them.
       view = isDateOrBytes(value)
         ? (unflatten(flatten(value)) as object)
         : createProxy(value as object, this);
-      this.#views.set(value, view);
-      this.originals.set(view, value as object);
+      this.#viewByOriginal.set(value, view);
+      this.originalByView.set(view, value as object);
     }
     return view;
   }
 
   original(value: unknown): unknown {
-    return this.originals.get(value) ?? value;
+    return this.originalByView.get(value) ?? value;
   }
 
   set(container: object, key: unknown, value: unknown): void {
-    this.#writer().set(container, key, this.#unwrap(value));
+    this.#requireWritable().set(container, key, this.#unwrapOrTrackHandlerObject(value));
     if (this.#handlerObjects.has(this.original(value))) this.#writtenKeys.push([container, key]);
   }
 
   delete(container: object, key: unknown): boolean {
-    return this.#writer().delete(container, key);
+    return this.#requireWritable().delete(container, key);
   }
 
   splice(array: unknown[], start: number, count: number, items: readonly unknown[]): unknown[] {
-    const removed = this.#writer().splice(
+    const removed = this.#requireWritable().splice(
       array,
       start,
       count,
-      items.map((item) => this.#unwrap(item)),
+      items.map((item) => this.#unwrapOrTrackHandlerObject(item)),
     );
     // Widen the range of earlier writes by as much as this splice can have shifted them.
     let [from, to] = this.#writtenRanges.get(array) ?? [Infinity, -Infinity];
@@ -84,10 +84,10 @@ export class StateTransaction implements StateAccess {
    * Writes changed dates and byte arrays back to the state, and forbids further changes. A rollback
    * is still possible. @throws TypeError
    */
-  finish(): void {
-    for (const [view, original] of this.originals) {
+  writeBackAndClose(): void {
+    for (const [view, original] of this.originalByView) {
       if (isDateOrBytes(original) && isDateOrBytes(view) && !hasSameContents(original, view)) {
-        this.#writer().overwrite(original, view);
+        this.#requireWritable().overwrite(original, view);
       }
     }
     this.#mode = "closed";
@@ -110,42 +110,42 @@ export class StateTransaction implements StateAccess {
         if (this.#handlerObjects.has(array[at])) this.#writtenKeys.push([array, at]);
       }
     }
-    const written = new Map<object, Map<unknown, unknown>>();
+    const handlerObjectsByContainer = new Map<object, Map<unknown, unknown>>();
     for (const [container, key] of this.#writtenKeys) {
       const value = asEntries(container).get(key);
       if (!this.#handlerObjects.has(value)) continue;
-      written.set(
+      handlerObjectsByContainer.set(
         container,
-        (written.get(container) ?? new Map<unknown, unknown>()).set(key, value),
+        (handlerObjectsByContainer.get(container) ?? new Map<unknown, unknown>()).set(key, value),
       );
     }
     // Copy all the handler's objects in one pass, so that an object that is stored in two places
     // remains one object.
-    const flattened = flatten([...written.values()], {
-      originals: this.originals,
+    const flattened = flatten([...handlerObjectsByContainer.values()], {
+      originals: this.originalByView,
       keepsOriginal: (original) => !this.#handlerObjects.has(original),
     });
     const copies = unflatten(flattened) as Map<unknown, unknown>[];
-    for (const [at, container] of [...written.keys()].entries()) {
+    for (const [at, container] of [...handlerObjectsByContainer.keys()].entries()) {
       for (const [key, copy] of copies[at] ?? []) asEntries(container).set(key, copy);
     }
     this.#restoreHandlerObjects();
   }
 
   #viewHandlerObject(value: unknown): unknown {
-    if (typeof value !== "object" || value === null || this.originals.has(value)) return value;
+    if (typeof value !== "object" || value === null || this.originalByView.has(value)) return value;
     if (dataKind(value) === null) return value;
-    const known = this.#views.get(value);
-    if (known !== undefined) return known;
+    const existingView = this.#viewByOriginal.get(value);
+    if (existingView !== undefined) return existingView;
     const undo = new UndoLog();
     this.#handlerObjectUndos.push(undo);
     this.#handlerObjects.add(value);
     const view = isDateOrBytes(value) ? value : createProxy(value, this.#handlerObjectAccess(undo));
-    this.#views.set(value, view);
+    this.#viewByOriginal.set(value, view);
     // A Date or a byte array has no proxy to intercept changes, so save its contents for the undo
     // now.
     if (isDateOrBytes(value)) undo.overwrite(value, value);
-    else this.originals.set(view, value);
+    else this.originalByView.set(view, value);
     return view;
   }
 
@@ -159,10 +159,10 @@ export class StateTransaction implements StateAccess {
     return {
       view: (value) => this.#viewHandlerObject(value),
       original: (value) => this.original(value),
-      set: (...change) => this.#writer(undo).set(...change),
-      delete: (...change) => this.#writer(undo).delete(...change),
+      set: (...change) => this.#requireWritable(undo).set(...change),
+      delete: (...change) => this.#requireWritable(undo).delete(...change),
       splice: (...change) =>
-        this.#writer(undo)
+        this.#requireWritable(undo)
           .splice(...change)
           .map((item) => this.#viewHandlerObject(item)),
     };
@@ -179,8 +179,8 @@ export class StateTransaction implements StateAccess {
     }
   }
 
-  #unwrap(value: unknown): unknown {
-    const original = this.originals.get(value);
+  #unwrapOrTrackHandlerObject(value: unknown): unknown {
+    const original = this.originalByView.get(value);
     if (original === undefined && !isScalar(value)) this.#handlerObjects.add(value);
     return original ?? value;
   }
@@ -189,7 +189,7 @@ export class StateTransaction implements StateAccess {
    * Returns `undo`, which makes changes and records them for a rollback.
    * @throws TypeError in a query, or after the handler has returned.
    */
-  #writer(undo = this.#undo): UndoLog {
+  #requireWritable(undo = this.#undo): UndoLog {
     if (this.#mode === "command") return undo;
     const who = this.#mode === "query" ? "a query" : "a handler that has returned";
     throw new TypeError(`${who} must not change the state`);

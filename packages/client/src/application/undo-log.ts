@@ -24,7 +24,7 @@ let nextRank = 0;
 /** Changes containers in place, and can restore them exactly, including the order of their keys. */
 export class UndoLog {
   readonly #undoSteps: (() => void)[] = [];
-  readonly #needsReorder = new Set<object>();
+  readonly #containersToReorder = new Set<object>();
 
   set(container: object, key: unknown, value: unknown): void {
     const entries = asEntries(container);
@@ -44,7 +44,7 @@ export class UndoLog {
   delete(container: object, key: unknown): boolean {
     const entries = asEntries(container);
     if (!entries.has(key)) return false;
-    const ranks = rankKeys(container);
+    const ranks = getOrCreateRanks(container);
     const [old, rank = 0] = [entries.get(key), ranks.get(key)];
     entries.delete(key);
     if (entries.has(key)) {
@@ -53,14 +53,19 @@ export class UndoLog {
     this.#undoSteps.push(() => {
       entries.set(key, old);
       ranks.set(key, rank);
-      this.#needsReorder.add(container);
+      this.#containersToReorder.add(container);
     });
     ranks.delete(key);
     return true;
   }
 
-  splice(array: unknown[], start: number, count: number, items: readonly unknown[]): unknown[] {
-    const removed = splice(array, start, count, items);
+  splice(
+    array: unknown[],
+    start: number,
+    deleteCount: number,
+    items: readonly unknown[],
+  ): unknown[] {
+    const removed = splice(array, start, deleteCount, items);
     this.#undoSteps.push(() => splice(array, start, items.length, removed));
     return removed;
   }
@@ -73,9 +78,9 @@ export class UndoLog {
 
   rollBack(): void {
     for (const step of this.#undoSteps.toReversed()) step();
-    for (const container of this.#needsReorder) {
+    for (const container of this.#containersToReorder) {
       const entries = asEntries(container);
-      for (const [key] of [...rankKeys(container)].toSorted((a, b) => a[1] - b[1])) {
+      for (const [key] of [...getOrCreateRanks(container)].toSorted((a, b) => a[1] - b[1])) {
         const value = entries.get(key);
         entries.delete(key);
         entries.set(key, value);
@@ -105,7 +110,7 @@ export function asEntries(container: object): Entries {
   };
 }
 
-function rankKeys(container: object): Map<unknown, number> {
+function getOrCreateRanks(container: object): Map<unknown, number> {
   const ranks =
     insertionRanks.get(container) ??
     new Map(Array.from(asEntries(container).keys(), (key) => [key, nextRank++]));
@@ -117,12 +122,12 @@ function rankKeys(container: object): Map<unknown, number> {
 function splice(
   array: unknown[],
   start: number,
-  count: number,
+  deleteCount: number,
   items: readonly unknown[],
 ): unknown[] {
-  if (items.length <= SPREAD_MAX_ITEMS) return array.splice(start, count, ...items);
+  if (items.length <= SPREAD_MAX_ITEMS) return array.splice(start, deleteCount, ...items);
   const tail = array.splice(start);
-  for (const item of [...items, ...tail.splice(count)]) array.push(item);
+  for (const item of [...items, ...tail.splice(deleteCount)]) array.push(item);
   return tail;
 }
 

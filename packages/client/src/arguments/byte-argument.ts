@@ -11,29 +11,33 @@ import { RequestError } from "../runtime/request-error.ts";
  */
 export type ByteSource = string | ArrayBufferView | ArrayBuffer | SharedArrayBuffer;
 
-const EXPECTED = "text or bytes (a string, a Buffer, a typed array, a DataView or an ArrayBuffer)";
+const EXPECTED_TYPES_TEXT =
+  "text or bytes (a string, a Buffer, a typed array, a DataView or an ArrayBuffer)";
 
 /** The bytes of a key. @throws RequestError `invalid`, or `tooLarge`. */
 export function keyArgument(key: unknown): Uint8Array {
-  const bytes = copyBytes("key", key, KEY_MAX_BYTES);
-  if (typeof bytes !== "number" && bytes.byteLength > 0) return bytes;
-  const size = typeof bytes === "number" ? bytes : 0;
+  const bytesOrSize = copyOrMeasureBytes("key", key, KEY_MAX_BYTES);
+  if (typeof bytesOrSize !== "number" && bytesOrSize.byteLength > 0) return bytesOrSize;
+  const size = typeof bytesOrSize === "number" ? bytesOrSize : 0;
   const message = `a key has 1 to ${KEY_MAX_BYTES} bytes, this one has ${size}`;
   throw new RequestError(size === 0 ? "invalid" : "tooLarge", "notApplied", { message });
 }
 
 /** The bytes of a key prefix, which may be empty. @throws RequestError `invalid`, or `tooLarge`. */
 export function prefixArgument(name: string, prefix: unknown): Uint8Array {
-  const bytes = copyBytes(name, prefix, KEY_MAX_BYTES);
-  if (typeof bytes !== "number") return bytes;
-  const message = `a key has at most ${KEY_MAX_BYTES} bytes, ${name} has ${bytes}`;
+  const bytesOrSize = copyOrMeasureBytes(name, prefix, KEY_MAX_BYTES);
+  if (typeof bytesOrSize !== "number") return bytesOrSize;
+  const message = `a key has at most ${KEY_MAX_BYTES} bytes, ${name} has ${bytesOrSize}`;
   throw new RequestError("tooLarge", "notApplied", { message });
 }
 
-/** The bytes of a range's bound, which may be empty, or longer than a key. @throws RequestError `invalid`. */
+/**
+ * The bytes of a range's bound, which may be empty, or longer than a key. @throws RequestError
+ * `invalid`.
+ */
 export function boundArgument(name: string, bound: unknown): Uint8Array {
   return typeof bound === "string"
-    ? (encodeUtf8(name, bound, Infinity) as Uint8Array)
+    ? (encodeOrMeasureUtf8(name, bound, Infinity) as Uint8Array)
     : Buffer.from(toByteView(name, bound));
 }
 
@@ -45,20 +49,20 @@ export function valueArgument(
   value: unknown,
   name: "value" | "command" | "query" = "value",
 ): Uint8Array {
-  const bytes = copyBytes(name, value, VALUE_MAX_BYTES);
-  if (typeof bytes !== "number") return bytes;
-  const message = `a ${name} has at most ${VALUE_MAX_BYTES} bytes, this one has ${bytes}`;
+  const bytesOrSize = copyOrMeasureBytes(name, value, VALUE_MAX_BYTES);
+  if (typeof bytesOrSize !== "number") return bytesOrSize;
+  const message = `a ${name} has at most ${VALUE_MAX_BYTES} bytes, this one has ${bytesOrSize}`;
   throw new RequestError("tooLarge", "notApplied", { message });
 }
 
 /** Returns a copy of the bytes, or only their count if it exceeds `maxBytes`. */
-function copyBytes(name: string, source: unknown, maxBytes: number): Uint8Array | number {
-  if (typeof source === "string") return encodeUtf8(name, source, maxBytes);
+function copyOrMeasureBytes(name: string, source: unknown, maxBytes: number): Uint8Array | number {
+  if (typeof source === "string") return encodeOrMeasureUtf8(name, source, maxBytes);
   const view = toByteView(name, source);
   return view.byteLength > maxBytes ? view.byteLength : Buffer.from(view);
 }
 
-function encodeUtf8(name: string, text: string, maxBytes: number): Uint8Array | number {
+function encodeOrMeasureUtf8(name: string, text: string, maxBytes: number): Uint8Array | number {
   // A UTF-16 code unit encodes to at most three bytes, so a short string need not be measured.
   if (3 * text.length > maxBytes) {
     const sizeBytes = Buffer.byteLength(text, "utf8");
@@ -81,7 +85,7 @@ function toByteView(name: string, source: unknown): Uint8Array {
       return new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
     }
   } else {
-    throw invalidArgument(name, source, EXPECTED);
+    throw invalidArgument(name, source, EXPECTED_TYPES_TEXT);
   }
   throw invalidArgument(name, source, "bytes whose buffer was not transferred or shrunk");
 }

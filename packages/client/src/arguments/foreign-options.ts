@@ -6,16 +6,16 @@
  */
 import { ANY_VALUE, type OptionRule, aliasRule, unsupported } from "./option-rules.ts";
 
-const TTL_NAMES =
+const TTL_ALIASES =
   "ttl ttlSeconds ttlSecs ttlSec ttlMillis timeToLive ex px exAt pxAt expire expires expiry " +
   "expiration expirationTtl expireAt expiresAt expireIn expiresIn expireMs expiresInMs leaseTtl";
-const REVISION_NAMES = "rev atRevision atRev asOf";
-const END_NAMES = "rangeEnd end endKey until";
-const STALE_NAMES = "stale serializable allowStale";
+const REVISION_ALIASES = "rev atRevision atRev asOf";
+const RANGE_END_ALIASES = "rangeEnd end endKey until";
+const STALE_READ_ALIASES = "stale serializable allowStale";
 
 const isTrue = (value: unknown): boolean => value === true;
 const isFalse = (value: unknown): boolean => value === false;
-const has = (field: string) => (value: unknown) => field in Object(value);
+const hasField = (field: string) => (value: unknown) => field in Object(value);
 
 function aliasRules(
   ...rows: readonly Parameters<typeof aliasRule>[]
@@ -30,12 +30,12 @@ function aliasRules(
 export const ALIAS_RULES: ReadonlyMap<string, OptionRule> = aliasRules(
   ["timeoutMs", "deadline deadlineMs timeoutMillis timeoutSeconds timeoutSecs commandTimeout"],
   ["signal", "abortSignal abortController"],
-  ["ttlMs", TTL_NAMES, { unless: ["lease"] }],
+  ["ttlMs", TTL_ALIASES, { unless: ["lease"] }],
   ["lease", "leaseId withLease"],
   ["ignoreLease", "keepTtl keepLease"],
   ["ignoreValue", "keepValue"],
   ["prevKv", "withPrevKv withPreviousKv previousKv previous getPrevious prev prevValue returnOld"],
-  ["revision", REVISION_NAMES],
+  ["revision", REVISION_ALIASES],
   ["startRevision", "rev startRev fromRev fromRevision since sinceRevision index waitIndex"],
   ["limit", "maxKeys maxResults take"],
   ["keysOnly", "keys onlyKeys withKeysOnly", { when: isTrue }],
@@ -64,7 +64,7 @@ export const CLIENT_RULES: readonly OptionRule[] = [
   }),
   aliasRule("tls", "ssl"),
   aliasRule("credentials", "creds credentialsFile credentialsPath"),
-  unsupported("auth", "pass user and password", { when: has("username") }),
+  unsupported("auth", "pass user and password", { when: hasField("username") }),
   unsupported("defaultCallOptions", "set timeoutMs, or pass options to each call"),
 ];
 
@@ -81,8 +81,8 @@ function multiKeyRules(method: string): OptionRule[] {
   ];
 }
 
-const FRESHNESS: readonly OptionRule[] = [
-  unsupported(STALE_NAMES, 'pass { consistency: "stale" }', {
+const STALE_READ_RULES: readonly OptionRule[] = [
+  unsupported(STALE_READ_ALIASES, 'pass { consistency: "stale" }', {
     unless: ["consistency", "maxStalenessMs"],
   }),
   aliasRule("maxStalenessMs", "maxStale maxStaleMs maxAgeMs"),
@@ -90,8 +90,8 @@ const FRESHNESS: readonly OptionRule[] = [
 
 export const GET_RULES: readonly OptionRule[] = [
   ...multiKeyRules("list"),
-  ...FRESHNESS,
-  unsupported(`revision ${REVISION_NAMES}`, "for an earlier value, call list(key, { revision })"),
+  ...STALE_READ_RULES,
+  unsupported(`revision ${REVISION_ALIASES}`, "for an earlier value, call list(key, { revision })"),
   unsupported("keys", "call list({ prefix }, { keysOnly: true })", { when: isTrue }),
   unsupported("wait waitIndex watch", "to wait for a change, call watch(key, { startRevision })"),
   unsupported("json parse", "call found.json() on the result", { when: isTrue }),
@@ -114,7 +114,7 @@ export const RANGE_READ_RULES: readonly OptionRule[] = [
   unsupported("separator delimiter", "a prefix selects the keys at every depth"),
 ];
 
-export const LIST_RULES: readonly OptionRule[] = [...RANGE_READ_RULES, ...FRESHNESS];
+export const LIST_RULES: readonly OptionRule[] = [...RANGE_READ_RULES, ...STALE_READ_RULES];
 
 const KEY_ORDER_ADVICE = "range streams records in ascending key order, so call list";
 
@@ -139,7 +139,7 @@ export const MIRROR_RULES: readonly OptionRule[] = [
   aliasRule("json", "validator validate schema decode decoder parse"),
   unsupported("onChange onPut onDelete callback handler", "read the changes with for await"),
   unsupported(
-    `revision startRevision ${REVISION_NAMES}`,
+    `revision startRevision ${REVISION_ALIASES}`,
     "a mirror follows the current state; for an earlier one, call list or watch",
   ),
   unsupported(
@@ -157,25 +157,26 @@ export const REGISTER_RULES: readonly OptionRule[] = [
   unsupported("check checks healthCheck", "an instance is listed for as long as its process lives"),
 ];
 
-const CONDITION_NAMES =
+const IF_REVISION_ALIASES =
   "cas rev ifRev modRevision ifModRevision expectedRevision prevIndex modifyIndex ifMatch";
-const ABSENT_NAMES = "nx ifAbsent ifNotExists onlyIfAbsent createOnly";
-const COMPARED_NAMES = "xx ifExists ifPresent ifValue ifVersion expectedValue expectedVersion";
+const IF_ABSENT_ALIASES = "nx ifAbsent ifNotExists onlyIfAbsent createOnly";
+const TXN_ONLY_CONDITION_NAMES =
+  "xx ifExists ifPresent ifValue ifVersion expectedValue expectedVersion";
 const USE_TXN_ADVICE = "use txn with a condition from compare()";
 
 /** For a write that has no `ifRevision`. */
-export const UNCONDITIONAL_RULES: readonly OptionRule[] = [
-  unsupported(`ifRevision ${CONDITION_NAMES}`, USE_TXN_ADVICE, ANY_VALUE),
-  unsupported(`${ABSENT_NAMES} ${COMPARED_NAMES}`, USE_TXN_ADVICE),
+export const UNCONDITIONAL_WRITE_RULES: readonly OptionRule[] = [
+  unsupported(`ifRevision ${IF_REVISION_ALIASES}`, USE_TXN_ADVICE, ANY_VALUE),
+  unsupported(`${IF_ABSENT_ALIASES} ${TXN_ONLY_CONDITION_NAMES}`, USE_TXN_ADVICE),
 ];
 
-const CONDITIONS: readonly OptionRule[] = [
-  aliasRule("ifRevision", CONDITION_NAMES, ANY_VALUE),
-  unsupported(COMPARED_NAMES, USE_TXN_ADVICE, { when: (value) => value !== false }),
+const CONDITIONAL_WRITE_RULES: readonly OptionRule[] = [
+  aliasRule("ifRevision", IF_REVISION_ALIASES, ANY_VALUE),
+  unsupported(TXN_ONLY_CONDITION_NAMES, USE_TXN_ADVICE, { when: (value) => value !== false }),
 ];
 
 /** Rules that apply to every put, conditional or not. */
-export const VALUE_RULES: readonly OptionRule[] = [
+export const COMMON_PUT_RULES: readonly OptionRule[] = [
   unsupported("acquire", "call lock(name)"),
   unsupported("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),
   unsupported("flags", "a key has no flags, so store them in its value", {
@@ -184,29 +185,32 @@ export const VALUE_RULES: readonly OptionRule[] = [
 ];
 
 export const PUT_RULES: readonly OptionRule[] = [
-  ...VALUE_RULES,
-  ...CONDITIONS,
+  ...COMMON_PUT_RULES,
+  ...CONDITIONAL_WRITE_RULES,
   aliasRule("prevKv", "get", { when: isTrue }),
-  unsupported(ABSENT_NAMES, "call putIfAbsent(key, value)", { unless: ["ifRevision"] }),
+  unsupported(IF_ABSENT_ALIASES, "call putIfAbsent(key, value)", { unless: ["ifRevision"] }),
   unsupported("overwrite prevExist", "call putIfAbsent(key, value)", {
     when: isFalse,
     unless: ["ifRevision"],
   }),
 ];
 
-export const PUT_STEP_RULES: readonly OptionRule[] = [
-  unsupported(`ttlMs ${TTL_NAMES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
+export const TXN_PUT_RULES: readonly OptionRule[] = [
+  unsupported(`ttlMs ${TTL_ALIASES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
     unless: ["lease"],
   }),
-  ...VALUE_RULES,
-  ...UNCONDITIONAL_RULES,
+  ...COMMON_PUT_RULES,
+  ...UNCONDITIONAL_WRITE_RULES,
 ];
 
-export const DELETE_RULES: readonly OptionRule[] = [...multiKeyRules("deleteRange"), ...CONDITIONS];
+export const DELETE_RULES: readonly OptionRule[] = [
+  ...multiKeyRules("deleteRange"),
+  ...CONDITIONAL_WRITE_RULES,
+];
 
 export const DELETE_RANGE_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
-  ...UNCONDITIONAL_RULES,
+  ...UNCONDITIONAL_WRITE_RULES,
   unsupported(
     "limit minModRevision maxModRevision minCreateRevision maxCreateRevision",
     "deleteRange deletes every selected key, so list the keys first and delete those",
@@ -214,9 +218,9 @@ export const DELETE_RANGE_RULES: readonly OptionRule[] = [
 ];
 
 /** Rejects other spellings of `leaseId`, such as `lease_id`. */
-export const GRANT_RULES: readonly OptionRule[] = [aliasRule("leaseId", "leaseId")];
+export const GRANT_LEASE_RULES: readonly OptionRule[] = [aliasRule("leaseId", "leaseId")];
 
-export const LOCK_RULES: readonly OptionRule[] = [
+export const LOCK_OPTION_RULES: readonly OptionRule[] = [
   aliasRule("ttlMs", "sessionTtl duration"),
   aliasRule("timeoutMs", "waitMs waitTime lockWaitTime maxWait maxWaitMs acquireTimeout"),
   unsupported("wait blocking", "call tryLock(name)", { when: isFalse }),
@@ -225,9 +229,9 @@ export const LOCK_RULES: readonly OptionRule[] = [
 ];
 
 /** For the properties of `{ from, to }`. */
-export const BOUND_RULES: readonly OptionRule[] = [
+export const RANGE_BOUND_RULES: readonly OptionRule[] = [
   aliasRule("from", "start startKey begin fromKey key gte"),
-  aliasRule("to", `${END_NAMES} toKey stop lt`),
+  aliasRule("to", `${RANGE_END_ALIASES} toKey stop lt`),
   unsupported("gt lte inclusive exclusive after", '"from" is inclusive and "to" is exclusive'),
 ];
 
@@ -235,18 +239,18 @@ export const BOUND_RULES: readonly OptionRule[] = [
  * Rejects other clients' names for a transaction's `compare`, `success` and `failure`. Such a name
  * is rejected even if its list is empty, because the caller evidently expects it to work.
  */
-export const BRANCH_RULES: readonly OptionRule[] = [
+export const TXN_FIELD_RULES: readonly OptionRule[] = [
   aliasRule("compare", "if when compares comparisons condition conditions cmp and"),
   aliasRule("success", "then onSuccess ops operations steps requests actions commands do"),
   aliasRule("failure", "else otherwise onFailure fail"),
 ];
 
 /** For the properties of a membership change. */
-export const CHANGE_RULES: readonly OptionRule[] = [
+export const MEMBER_CHANGE_RULES: readonly OptionRule[] = [
   aliasRule("asLearner", "learner isLearner nonVoter"),
   unsupported("voter", "pass asLearner: true", { when: isFalse, unless: ["asLearner"] }),
 ];
 
-export const CHANGE_OPTION_RULES: readonly OptionRule[] = [
+export const MEMBER_CHANGE_OPTION_RULES: readonly OptionRule[] = [
   unsupported("learner isLearner", 'set asLearner in the change, beside kind: "add"'),
 ];

@@ -8,9 +8,9 @@ import { RequestError } from "../runtime/request-error.ts";
  * Checks one value during `JSON.stringify`: the property `name` of `holder`, after any `toJSON`.
  * Returns null if it is valid, or else a description of what was expected, for the error message.
  */
-type ValueCheck = (value: unknown, holder: object, name: string) => string | null;
+type ValueCheck = (value: unknown, parent: object, name: string) => string | null;
 
-const EXPECTED_AWAIT = "the result of the promise (await it)";
+const AWAIT_PROMISE_HINT = "the result of the promise (await it)";
 /**
  * The kinds of objects that JSON preserves. Others, such as a Map, would lose their content in
  * `JSON.stringify`.
@@ -23,9 +23,9 @@ const SERIALIZABLE_KINDS = /^\[object (?:Object|Array|Module|String|Number|Boole
  * @throws RequestError `invalid`, with the path of the first part that JSON cannot carry.
  */
 export function losslessJson(value: unknown): string {
-  return serialize(value, (part, holder, name) => {
-    if (isPromise(part)) return EXPECTED_AWAIT;
-    if (isSerializable(part, holder, name)) return null;
+  return serialize(value, (part, parent, name) => {
+    if (isPromise(part)) return AWAIT_PROMISE_HINT;
+    if (isSerializable(part, parent, name)) return null;
     return "what JSON can carry (a plain object, an array, a string, a finite number, a boolean or null)";
   });
 }
@@ -36,14 +36,14 @@ export function lenientJson(value: unknown): string {
   // A promise serializes as `{}`, so the slower pass that detects promises is needed only if the
   // text contains that.
   return text.includes("{}")
-    ? serialize(value, (part) => (isPromise(part) ? EXPECTED_AWAIT : null))
+    ? serialize(value, (part) => (isPromise(part) ? AWAIT_PROMISE_HINT : null))
     : text;
 }
 
-function isSerializable(part: unknown, holder: object, name: string): boolean {
-  if (part === undefined) return !Array.isArray(holder);
+function isSerializable(part: unknown, parent: object, name: string): boolean {
+  if (part === undefined) return !Array.isArray(parent);
   // An invalid Date serializes as null, so check the original value.
-  if (part === null) return !isDate(Reflect.get(holder, name));
+  if (part === null) return !isDate(Reflect.get(parent, name));
   if (typeof part === "object") {
     return SERIALIZABLE_KINDS.test(Object.prototype.toString.call(part));
   }
@@ -65,10 +65,10 @@ function serialize(value: unknown, check: ValueCheck | null): string {
 
 function createReplacer(check: ValueCheck): (this: object, name: string, part: unknown) => unknown {
   const paths = new Map<unknown, string>();
-  const pathOf = (holder: object, name: string): string => {
-    const parentPath = paths.get(holder);
+  const pathOf = (parent: object, name: string): string => {
+    const parentPath = paths.get(parent);
     if (parentPath === undefined) return "value";
-    return Array.isArray(holder) ? `${parentPath}[${name}]` : `${parentPath}.${name}`;
+    return Array.isArray(parent) ? `${parentPath}[${name}]` : `${parentPath}.${name}`;
   };
   return function (name, part) {
     const expected = check(part, this, name);

@@ -8,7 +8,7 @@ export type Fields = Readonly<Record<string, unknown>>;
  * Conditions that narrow an {@link OptionRule}, so that it rejects an unknown option only where
  * silently ignoring that option would do harm.
  */
-interface RuleScope {
+interface RuleConditions {
   /** Which values trigger the rule. Default: all truthy ones. */
   readonly when?: (value: unknown) => boolean;
   /** Supported options with the same meaning. If one of them is also set, the rule does not apply. */
@@ -19,7 +19,7 @@ interface RuleScope {
  * A rule that rejects option names which a call would silently ignore, although the caller clearly
  * expects an effect.
  */
-export interface OptionRule extends RuleScope {
+export interface OptionRule extends RuleConditions {
   /** Normalized with {@link normalizeName}. */
   readonly names: ReadonlySet<string>;
   readonly error: (argument: string, name: string) => RequestError;
@@ -44,19 +44,27 @@ export function misspelledError(argument: string, name: string, option: string):
  * Creates a rule that rejects other client libraries' names for `option`, and suggests `option`
  * instead. `names` is a space-separated list.
  */
-export function aliasRule(option: string, names: string, scope: RuleScope = {}): OptionRule {
+export function aliasRule(
+  option: string,
+  names: string,
+  conditions: RuleConditions = {},
+): OptionRule {
   return {
-    ...scope,
+    ...conditions,
     names: parseNames(`${option} ${names}`),
-    unless: [option, ...(scope.unless ?? [])],
+    unless: [option, ...(conditions.unless ?? [])],
     error: (argument, name) => misspelledError(argument, name, option),
   };
 }
 
 /** A rule that rejects `names` (separated by spaces). `advice` says what to do instead. */
-export function unsupported(names: string, advice: string, scope: RuleScope = {}): OptionRule {
+export function unsupported(
+  names: string,
+  advice: string,
+  conditions: RuleConditions = {},
+): OptionRule {
   return {
-    ...scope,
+    ...conditions,
     names: parseNames(names),
     error: (argument, name) => {
       const message = `${argument}: "${visibleText(name)}" has no effect here; ${advice}`;
@@ -66,23 +74,23 @@ export function unsupported(names: string, advice: string, scope: RuleScope = {}
 }
 
 /** Makes a rule apply to every value, including `false` and 0. */
-export const ANY_VALUE: RuleScope = { when: () => true };
+export const ANY_VALUE: RuleConditions = { when: () => true };
 
-/** The properties of `fields` that are set, but not `known`. */
-export function unknownNames(fields: Fields, known: readonly string[]): string[] {
-  return Object.keys(fields).filter((name) => !known.includes(name) && isSet(fields[name]));
+/** The properties of `fields` that are set, but not `knownNames`. */
+export function unknownNames(fields: Fields, knownNames: readonly string[]): string[] {
+  return Object.keys(fields).filter((name) => !knownNames.includes(name) && isSet(fields[name]));
 }
 
-/** @throws RequestError `invalid` if one of `rules` applies to a property that is not `known`. */
+/** @throws RequestError `invalid` if one of `rules` applies to a property that is not `knownNames`. */
 export function enforceOptionRules(
   argument: string,
   fields: Fields,
-  known: readonly string[],
+  knownNames: readonly string[],
   rules: readonly OptionRule[],
 ): void {
   const isKnownAndSet = (option: string): boolean =>
-    known.includes(option) && isSet(fields[option]);
-  for (const name of unknownNames(fields, known)) {
+    knownNames.includes(option) && isSet(fields[option]);
+  for (const name of unknownNames(fields, knownNames)) {
     const normalized = normalizeName(name);
     for (const { names, when = Boolean, unless = [], error } of rules) {
       if (!names.has(normalized) || !when(fields[name]) || unless.some(isKnownAndSet)) continue;

@@ -13,7 +13,10 @@ export type StateAgreement = "sound" | "disputed" | "outvoted";
  * follower raises a divergence alarm when its state differs from the leader's. That alarm alone
  * proves nothing: if the leader is the one that diverged, the correct nodes raise it.
  */
-export function classifyState(node: NodeStatus, statuses: readonly NodeStatus[]): StateAgreement {
+export function compareStateWithMajority(
+  node: NodeStatus,
+  statuses: readonly NodeStatus[],
+): StateAgreement {
   // One node may have answered at several endpoints.
   const peers = node.members
     .flatMap(({ id }) => statuses.find(({ nodeId }) => nodeId === id) ?? [])

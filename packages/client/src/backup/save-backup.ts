@@ -10,18 +10,18 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { endpointArgument } from "../arguments/endpoint-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import {
-  LIMIT_OPTIONS,
+  CANCELLATION_OPTION_NAMES,
   PassedOptions,
   type RequestLimits,
   effectiveTimeoutMs,
 } from "../arguments/options-argument.ts";
 import { type ClientErrorCode, RequestError } from "../runtime/request-error.ts";
-import { limitsLeft } from "../store/call-scope.ts";
+import { trackRemainingLimits } from "../store/call-scope.ts";
 import { surveyNodes } from "../connection/survey.ts";
 import { type CallRequest, callRequest } from "../connection/call-request.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
-import { classifyState } from "./majority-state.ts";
+import { compareStateWithMajority } from "./majority-state.ts";
 
 /**
  * The number of chunk requests in flight. Pipelining hides the round-trip time, and the limit
@@ -66,7 +66,7 @@ export interface SaveBackupOptions {
   readonly onProgress?: ((progress: BackupProgress) => void) | null | undefined;
 }
 
-const OPTIONS = [...LIMIT_OPTIONS, "consistency", "endpoint", "onProgress"];
+const OPTION_NAMES = [...CANCELLATION_OPTION_NAMES, "consistency", "endpoint", "onProgress"];
 
 /** A backup starts again at most this many times, in case every attempt fails in the same way. */
 const RESTARTS_MAX = 2;
@@ -79,7 +79,7 @@ const STATUS_TIMEOUT_MIN_MS = 250;
 const ROUND_PAUSE_MS = 100;
 
 /** Errors that are not retried, because no other node would answer differently. */
-const FINAL_CODES: ReadonlySet<ClientErrorCode> = new Set([
+const NON_RETRYABLE_CODES: ReadonlySet<ClientErrorCode> = new Set([
   "canceled",
   "closed",
   "permissionDenied",
@@ -93,7 +93,7 @@ export class BackupSaver {
   readonly #limits: RequestLimits;
   readonly #allowsStale: boolean;
   readonly #historyOption: Pick<OpenBackupRequest, "omitsHistory">;
-  readonly #endpoint: string | null;
+  readonly #requestedEndpoint: string | null;
   readonly #onProgress: (progress: BackupProgress) => void;
   /** Nodes whose transfer has failed. They are tried last. */
   readonly #failedEndpoints: string[] = [];
@@ -111,7 +111,7 @@ export class BackupSaver {
     options: SaveBackupOptions,
     keepsHistory = false,
   ) {
-    const passed = new PassedOptions(options, OPTIONS);
+    const passed = new PassedOptions(options, OPTION_NAMES);
     if (typeof target !== "function" && (typeof target !== "string" || target === "")) {
       throw invalidArgument("target", target, "the path of a file, or a function");
     }
@@ -124,10 +124,10 @@ export class BackupSaver {
     this.#target = target;
     this.#historyOption = keepsHistory ? {} : { omitsHistory: true };
     this.#limits = calls.limitsOf(passed);
-    this.#allowsStale = passed.word("consistency", ["linearizable", "stale"]) === "stale";
-    this.#endpoint = endpoint === null ? null : endpointArgument("endpoint", endpoint);
+    this.#allowsStale = passed.oneOf("consistency", ["linearizable", "stale"]) === "stale";
+    this.#requestedEndpoint = endpoint === null ? null : endpointArgument("endpoint", endpoint);
     this.#onProgress = onProgress as (progress: BackupProgress) => void;
-    if (this.#endpoint !== null) calls.context.nodes.trust(this.#endpoint);
+    if (this.#requestedEndpoint !== null) calls.context.nodes.trust(this.#requestedEndpoint);
     else if (calls.context.nodes.isEmpty) {
       throw invalidArgument("endpoints", [], "at least one host:port");
     }
@@ -138,23 +138,23 @@ export class BackupSaver {
     for (;;) {
       try {
         const summary = await (typeof target === "string"
-          ? this.#toFile(target)
-          : this.#toFunction(target));
-        await this.#close(true);
+          ? this.#saveToFile(target)
+          : this.#saveToCallback(target));
+        await this.#closeTransfer(true);
         return summary;
       } catch (error) {
-        const endpoint = await this.#close(false);
+        const endpoint = await this.#closeTransfer(false);
         // Chunks that were already passed to a callback cannot be taken back.
         const mayRestart =
           typeof target === "string" && this.#failedEndpoints.length < RESTARTS_MAX;
-        const isNodeFailure = error instanceof RequestError && !FINAL_CODES.has(error.code);
+        const isNodeFailure = error instanceof RequestError && !NON_RETRYABLE_CODES.has(error.code);
         if (endpoint === null || !mayRestart || !isNodeFailure) throw error;
         this.#failedEndpoints.push(endpoint);
       }
     }
   }
 
-  #toFile(path: string): Promise<BackupSummary> {
+  #saveToFile(path: string): Promise<BackupSummary> {
     return storeBackupFile(path, this.#receive(), {
       onProgress: (bytes, totalBytes) => {
         if (this.#limits.signal?.aborted === true) throw canceledError();
@@ -164,7 +164,7 @@ export class BackupSaver {
     });
   }
 
-  async #toFunction(write: (chunk: Uint8Array) => unknown): Promise<BackupSummary> {
+  async #saveToCallback(write: (chunk: Uint8Array) => unknown): Promise<BackupSummary> {
     const decoder = new BackupDecoder();
     for await (const chunk of this.#receive()) {
       decoder.write(chunk);
@@ -174,7 +174,7 @@ export class BackupSaver {
   }
 
   async *#receive(): AsyncGenerator<Uint8Array> {
-    const transfer = await this.#open();
+    const transfer = await this.#openTransfer();
     this.#transfer = transfer;
     const { endpoint, estimatedBytes } = transfer;
     const disputedField = this.#disputedEndpoints.includes(endpoint)
@@ -190,7 +190,7 @@ export class BackupSaver {
   }
 
   /** Returns the endpoint of the transfer, or null if none had begun. */
-  async #close(isSaved: boolean): Promise<string | null> {
+  async #closeTransfer(isSaved: boolean): Promise<string | null> {
     const transfer = this.#transfer;
     this.#transfer = null;
     await transfer?.close(isSaved);
@@ -198,30 +198,32 @@ export class BackupSaver {
   }
 
   /** Tries every node in turn, in rounds, until the timeout. */
-  async #open(): Promise<BackupTransfer> {
+  async #openTransfer(): Promise<BackupTransfer> {
     const { stack } = this.#calls.context.platform;
     const beganMs = stack.nowMs();
-    const remainingLimits = limitsLeft(stack, this.#limits);
+    const remainingLimits = trackRemainingLimits(stack, this.#limits);
     for (let round = 1; ; round++) {
       const { endpoints, failures } = await this.#findSources(round, remainingLimits());
-      const refusals: RequestError[] = [];
+      const openErrors: RequestError[] = [];
       for (const endpoint of endpoints) {
         try {
           const fields = { isStale: this.#allowsStale, ...this.#historyOption };
           return await BackupTransfer.open(this.#calls, this.#limits, endpoint, fields);
         } catch (error) {
-          if (!(error instanceof RequestError) || FINAL_CODES.has(error.code)) throw error;
-          refusals.push(error);
+          if (!(error instanceof RequestError) || NON_RETRYABLE_CODES.has(error.code)) throw error;
+          openErrors.push(error);
         }
       }
-      const errors = [...refusals, ...failures];
-      const final = errors.find(({ code }) => FINAL_CODES.has(code));
-      if (final !== undefined) throw final;
+      const errors = [...openErrors, ...failures];
+      const nonRetryableError = errors.find(({ code }) => NON_RETRYABLE_CODES.has(code));
+      if (nonRetryableError !== undefined) throw nonRetryableError;
       // `conflict` means that the `save` method of the user's custom state machine failed on the
       // node. Do not retry, because every round would call that method again.
-      const cannotSave = refusals.length > 0 && refusals.every(({ code }) => code === "conflict");
+      const hasAppSaveFailed =
+        openErrors.length > 0 && openErrors.every(({ code }) => code === "conflict");
       const isPermanent =
-        cannotSave || errors.every(({ code }) => ["notUpgraded", "untrustedNode"].includes(code));
+        hasAppSaveFailed ||
+        errors.every(({ code }) => ["notUpgraded", "untrustedNode"].includes(code));
       const deadlineMs = beganMs + effectiveTimeoutMs(this.#limits);
       if ((isPermanent && errors.length > 0) || stack.nowMs() >= deadlineMs) {
         throw noSourceError(errors);
@@ -231,7 +233,9 @@ export class BackupSaver {
   }
 
   async #findSources(round: number, remainingLimits: RequestLimits): Promise<BackupSources> {
-    if (this.#endpoint !== null) return { endpoints: [this.#endpoint], failures: [] };
+    if (this.#requestedEndpoint !== null) {
+      return { endpoints: [this.#requestedEndpoint], failures: [] };
+    }
     // Allow some time for replies even when the deadline is near, so that the final error can say
     // why each node failed.
     const minTimeoutMs = Math.min(this.#limits.timeoutMs, STATUS_TIMEOUT_MIN_MS);
@@ -241,16 +245,20 @@ export class BackupSaver {
     );
     const limits = { signal: remainingLimits.signal, timeoutMs };
     const { statuses, failures } = await surveyNodes(this.#calls, limits, "backup");
-    const answers = statuses.map(([, status]) => status);
+    const allStatuses = statuses.map(([, status]) => status);
     this.#disputedEndpoints = statuses
-      .filter(([, status]) => classifyState(status, answers) === "disputed")
+      .filter(([, status]) => compareStateWithMajority(status, allStatuses) === "disputed")
       .map(([endpoint]) => endpoint);
     const endpoints = statuses
-      .filter(([, status]) => classifyState(status, answers) !== "outvoted")
+      .filter(([, status]) => compareStateWithMajority(status, allStatuses) !== "outvoted")
       .toSorted(([, a], [, b]) => compareSources(a, b, this.#allowsStale))
       .map(([endpoint]) => endpoint);
-    const failedAt = (endpoint: string): number => this.#failedEndpoints.lastIndexOf(endpoint);
-    return { endpoints: endpoints.toSorted((a, b) => failedAt(a) - failedAt(b)), failures };
+    const lastFailureIndex = (endpoint: string): number =>
+      this.#failedEndpoints.lastIndexOf(endpoint);
+    return {
+      endpoints: endpoints.toSorted((a, b) => lastFailureIndex(a) - lastFailureIndex(b)),
+      failures,
+    };
   }
 }
 
@@ -345,10 +353,10 @@ class BackupTransfer {
   /** The bytes of the backup file, not yet verified. */
   async *chunks(): AsyncGenerator<Uint8Array> {
     const pending: Promise<ReadBackupReply>[] = [];
-    const reads = new JoinedSignal(this.#limits.signal);
+    const readsAbort = new JoinedSignal(this.#limits.signal);
     try {
       for (;;) {
-        while (pending.length < READS_IN_FLIGHT) pending.push(this.#read(reads.signal));
+        while (pending.length < READS_IN_FLIGHT) pending.push(this.#read(readsAbort.signal));
         const next = pending.shift();
         if (next === undefined) return;
         const reply = await this.#withIdleTimeout(next);
@@ -356,7 +364,7 @@ class BackupTransfer {
         if (reply.isLast) return;
       }
     } finally {
-      reads.abort();
+      readsAbort.abort();
     }
   }
 
@@ -377,16 +385,16 @@ class BackupTransfer {
   async #withIdleTimeout(reading: Promise<ReadBackupReply>): Promise<ReadBackupReply> {
     const { nodes, platform } = this.#calls.context;
     const { timeoutMs } = this.#limits;
-    const silence = deferred<never>();
+    const idleTimeout = deferred<never>();
     const check = (): void => {
       const leftMs = timeoutMs - nodes.link(this.endpoint).idleMs("ReadBackup");
       const message = `${this.endpoint} has sent no part of the backup for ${timeoutMs} ms`;
       if (leftMs > 0) timer = atDeadline(platform.stack, Math.ceil(leftMs), check);
-      else silence.reject(new RequestError("timeout", "notApplied", { message }));
+      else idleTimeout.reject(new RequestError("timeout", "notApplied", { message }));
     };
     let timer = atDeadline(platform.stack, timeoutMs, check);
     try {
-      return await Promise.race([reading, silence.promise]);
+      return await Promise.race([reading, idleTimeout.promise]);
     } finally {
       timer.cancel();
     }

@@ -6,7 +6,7 @@ import {
   type ReplyTo,
   type RequestId,
 } from "@quorate/wire";
-import type { NodeNeed } from "./node-search.ts";
+import type { NodeRequirement } from "./node-search.ts";
 
 /** Describes one client operation, for all of its attempts. */
 export interface CallRequest<Result> {
@@ -23,7 +23,7 @@ export interface CallRequest<Result> {
    */
   readonly effect: "read" | "write" | "once";
   /** Which kind of node can serve the request. */
-  readonly need: NodeNeed;
+  readonly need: NodeRequirement;
   /** Sends the request only to this endpoint, without failover. */
   readonly pinnedTo: string | null;
   /** The per-attempt timeout is a fraction of this. Default: the call's timeout. */
@@ -32,7 +32,7 @@ export interface CallRequest<Result> {
    * How long a node may deliberately delay its reply to the next attempt, as in a long poll. The
    * timeout for a silent node starts only after that.
    */
-  readonly holdMs?: () => number;
+  readonly allowedReplyDelayMs?: () => number;
   /**
    * Set for a command to an application (a user-supplied state machine). Older clusters do not
    * deduplicate such commands, even within a session.

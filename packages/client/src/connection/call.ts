@@ -61,9 +61,9 @@ export interface CallOwner<Result> {
 /** The attempt in flight, at one node. */
 class CurrentAttempt implements LinkRequestHandlers {
   readonly endpoint: string;
-  readonly beganMs: number;
+  readonly waitStartMs: number;
   /** The connection predates the attempt, so it may have broken unnoticed long ago. */
-  readonly isOnOldConnection: boolean;
+  readonly isOnReusedConnection: boolean;
   request: LinkRequest | null = null;
   /** When to check the node for silence next. Infinity: never. */
   silenceCheckAtMs = Infinity;
@@ -74,12 +74,12 @@ class CurrentAttempt implements LinkRequestHandlers {
   constructor(
     call: AttemptOwner,
     endpoint: string,
-    at: Pick<CurrentAttempt, "beganMs" | "isOnOldConnection">,
+    initial: Pick<CurrentAttempt, "waitStartMs" | "isOnReusedConnection">,
   ) {
     this.#call = call;
     this.endpoint = endpoint;
-    this.beganMs = at.beganMs;
-    this.isOnOldConnection = at.isOnOldConnection;
+    this.waitStartMs = initial.waitStartMs;
+    this.isOnReusedConnection = initial.isOnReusedConnection;
   }
 
   onReply(reply: ClientReply): void {
@@ -154,7 +154,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const nowMs = platform.stack.nowMs();
     this.#deadlineMs = nowMs + timeoutMs;
     this.#callId = inFlight.add(this);
-    inFlight.expect(this.#deadlineMs, nowMs);
+    inFlight.scheduleWake(this.#deadlineMs, nowMs);
     if (signal !== null) {
       this.#onAbort = () =>
         this.interrupt("canceled", "the request was canceled by its abort signal");
@@ -177,7 +177,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   wake(nowMs: number): void {
-    const extraMs = this.#limits.extraMs?.() ?? 0;
+    const extraMs = this.#limits.slowModeExtensionMs?.() ?? 0;
     if (extraMs > 0) this.#limits = limitsAfter(this.#limits, 0);
     this.#deadlineMs += extraMs;
     if (this.#deadlineMs <= nowMs) {
@@ -222,11 +222,11 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { search } = this.#context;
     this.#cancelSearch = search.wait({
       need: this.#request.need,
-      avoid: this.#lastFailedEndpoint,
-      onFound: (found) => {
-        this.#attemptLog.merge(search.answers());
+      endpointToAvoid: this.#lastFailedEndpoint,
+      onFound: (foundEndpoint) => {
+        this.#attemptLog.merge(search.completedAttempts());
         this.#cancelSearch = null;
-        this.#send(found);
+        this.#send(foundEndpoint);
       },
       onDenied: ({ code, message, cause, attempts }) => {
         this.#attemptLog.merge(attempts);
@@ -238,7 +238,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #chooseEndpoint(): string | null {
     const { need } = this.#request;
     return need === "any"
-      ? this.#context.nodes.anyConnected(this.#lastFailedEndpoint)
+      ? this.#context.nodes.nextConnectedEndpoint(this.#lastFailedEndpoint)
       : this.#context.nodes.leader;
   }
 
@@ -249,14 +249,14 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     if (this.#limits.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
-    const { isConnected: isOnOldConnection } = link;
-    const beganMs = nowMs + (this.#request.holdMs?.() ?? 0);
-    const attempt = new CurrentAttempt(this, endpoint, { beganMs, isOnOldConnection });
+    const { isConnected: isOnReusedConnection } = link;
+    const waitStartMs = nowMs + (this.#request.allowedReplyDelayMs?.() ?? 0);
+    const attempt = new CurrentAttempt(this, endpoint, { waitStartMs, isOnReusedConnection });
     this.#attempt = attempt;
     const limitMs = this.#attemptLimitMs();
     if (limitMs !== null) {
-      attempt.silenceCheckAtMs = beganMs + Math.min(SUSPECT_AFTER_MS, limitMs);
-      inFlight.expect(attempt.silenceCheckAtMs, nowMs);
+      attempt.silenceCheckAtMs = waitStartMs + Math.min(SUSPECT_AFTER_MS, limitMs);
+      inFlight.scheduleWake(attempt.silenceCheckAtMs, nowMs);
     }
     attempt.request = link.request((requestId) => this.#request.build(requestId), attempt);
   }
@@ -333,7 +333,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    */
   #redirectTarget({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
-    const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
+    const endpoint = this.#context.nodes.followLeaderHint(leaderId, leaderAddress);
     if (endpoint === null) return null;
     if (this.#request.need === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) return null;
     if (this.#triedEndpoints?.includes(endpoint) !== true) return endpoint;
@@ -358,14 +358,14 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   onConnectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
     const mayBeReachable =
-      this.#attempt?.isOnOldConnection === true && error.kind !== "helloRefused";
+      this.#attempt?.isOnReusedConnection === true && error.kind !== "helloRefused";
     this.#endAttempt();
     this.#attemptLog.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
     this.#lastFailedEndpoint = endpoint;
     if (sent) this.#mayHaveEffect = true;
     if (sent && this.#effect === "write") {
-      const why = `${describe(this.#attemptLog)}; the node may have received the ${this.#request.verb}`;
+      const why = `${describeAttempts(this.#attemptLog)}; the node may have received the ${this.#request.verb}`;
       this.#fail("connectionLost", "unknown", why, error);
     } else if (this.#request.pinnedTo === null || mayBeReachable) {
       this.#trace?.retry(endpoint, error.kind);
@@ -374,7 +374,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#fail(
         denialCode(error) ?? "unreachable",
         "notApplied",
-        describe(this.#attemptLog),
+        describeAttempts(this.#attemptLog),
         error,
       );
     }
@@ -392,9 +392,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       attempt.stopProbing ??=
         this.#effect === "read" ? this.#probeLiveness(attempt) : this.#searchForLeader(attempt);
     }
-    const nextMs = isSuspect ? limitMs : Math.min(SUSPECT_AFTER_MS, limitMs);
-    attempt.silenceCheckAtMs = nowMs + nextMs - silentMs;
-    this.#context.inFlight.expect(attempt.silenceCheckAtMs, nowMs);
+    const nextSilenceThresholdMs = isSuspect ? limitMs : Math.min(SUSPECT_AFTER_MS, limitMs);
+    attempt.silenceCheckAtMs = nowMs + nextSilenceThresholdMs - silentMs;
+    this.#context.inFlight.scheduleWake(attempt.silenceCheckAtMs, nowMs);
   }
 
   /**
@@ -411,8 +411,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    * Replies to other requests of the same type count as progress: the node is busy, not stuck, and
    * failing over would only restart the wait.
    */
-  #silenceMs({ endpoint, beganMs, request }: CurrentAttempt): number {
-    const waitedMs = this.#context.platform.stack.nowMs() - beganMs;
+  #silenceMs({ endpoint, waitStartMs, request }: CurrentAttempt): number {
+    const waitedMs = this.#context.platform.stack.nowMs() - waitStartMs;
     const type = request?.message.type;
     return type === undefined
       ? waitedMs
@@ -443,7 +443,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         onReply: (reply) => {
           cancelTimer();
           if (reply.type === "StatusReply") {
-            this.#context.search.leaveIfStuck(attempt.endpoint, reply.status);
+            this.#context.search.reconnectIfDiskStuck(attempt.endpoint, reply.status);
           }
         },
         // The read has its own handler for a broken connection.
@@ -459,18 +459,18 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { endpoint } = attempt;
     return this.#context.search.wait({
       need: "leader",
-      avoid: endpoint,
+      endpointToAvoid: endpoint,
       // Ignored: the attempt in flight determines the outcome.
       onDenied: () => undefined,
-      onFound: (found) => {
+      onFound: (leaderEndpoint) => {
         attempt.stopProbing = null;
-        if (found === endpoint) {
+        if (leaderEndpoint === endpoint) {
           this.#scheduleRecheck(attempt);
           return;
         }
-        this.#abandonAttempt(attempt, `no answer, and the leader is now at ${found}`);
+        this.#abandonAttempt(attempt, `no answer, and the leader is now at ${leaderEndpoint}`);
         (this.#triedEndpoints ??= []).push(endpoint);
-        this.#send(found);
+        this.#send(leaderEndpoint);
       },
     });
   }
@@ -483,9 +483,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const nowMs = this.#context.platform.stack.nowMs();
     attempt.silenceCheckAtMs = Math.min(
       attempt.silenceCheckAtMs,
-      nowMs + (nowMs - attempt.beganMs) / 4,
+      nowMs + (nowMs - attempt.waitStartMs) / 4,
     );
-    this.#context.inFlight.expect(attempt.silenceCheckAtMs, nowMs);
+    this.#context.inFlight.scheduleWake(attempt.silenceCheckAtMs, nowMs);
   }
 
   #onAttemptTimeout(attempt: CurrentAttempt, limitMs: number): void {
@@ -498,7 +498,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { endpoint, request } = attempt;
     if (request?.sent === true) this.#mayHaveEffect = true;
     request?.abandon();
-    const error = this.#context.nodes.link(endpoint).timedOut(message);
+    const error = this.#context.nodes.link(endpoint).createTimeoutError(message);
     this.#trace?.retry(endpoint, error.kind);
     this.#attemptLog.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
@@ -524,21 +524,23 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #timeOut(): void {
     if (this.#settled) return;
-    const error = this.overdue(this.#limits.timeoutMs);
+    const error = this.timeoutError(this.#limits.timeoutMs);
     this.#settle();
     this.#owner.failed(error);
   }
 
-  overdue(timeoutMs: number): RequestError {
+  timeoutError(timeoutMs: number): RequestError {
     const attempt = this.#attempt;
-    if (this.#cancelSearch !== null) this.#attemptLog.merge(this.#context.search.attempts());
+    if (this.#cancelSearch !== null) this.#attemptLog.merge(this.#context.search.allAttempts());
     if (attempt !== null) {
-      const error = this.#context.nodes.link(attempt.endpoint).timedOut(this.#whyNoAnswer(attempt));
+      const error = this.#context.nodes
+        .link(attempt.endpoint)
+        .createTimeoutError(this.#whyNoAnswer(attempt));
       this.#attemptLog.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
     }
     const summary = `${this.#request.verb} gave up after ${timeoutMs} ms`;
     return new RequestError(this.#timeOutCode(), this.#currentOutcome(), {
-      message: `${summary}: ${describe(this.#attemptLog)}`,
+      message: `${summary}: ${describeAttempts(this.#attemptLog)}`,
       attempts: this.#attemptLog.list(),
     });
   }
@@ -562,8 +564,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #currentOutcome(): Outcome {
-    const mayBeReceived = this.#attempt?.request?.sent === true || this.#mayHaveEffect;
-    return mayBeReceived && this.#effect !== "read" ? "unknown" : "notApplied";
+    const mayHaveBeenReceived = this.#attempt?.request?.sent === true || this.#mayHaveEffect;
+    return mayHaveBeenReceived && this.#effect !== "read" ? "unknown" : "notApplied";
   }
 
   #fail(code: ClientErrorCode, outcome: Outcome, message: string, cause?: unknown): void {
@@ -584,7 +586,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 }
 
-function describe(log: AttemptLog): string {
+function describeAttempts(log: AttemptLog): string {
   const attempts = log.list().map((attempt) => describeAttempt(attempt));
   return attempts.length === 0 ? "no endpoint was tried" : attempts.join("; ");
 }

@@ -10,9 +10,9 @@ import {
   effectiveTimeoutMs,
 } from "../arguments/options-argument.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
-import { type OpenedSession, Sessions, type Slot } from "./sessions.ts";
+import { type OpenedSession, Sessions, type WriteSlot } from "./sessions.ts";
 import type { StartedCall } from "./shared-call.ts";
-import { isTraced, RequestTrace } from "./tracing.ts";
+import { hasRequestSubscribers, RequestTrace } from "./tracing.ts";
 import { rejectionForCaller } from "../runtime/caller-stack.ts";
 
 const OUTSTANDING_MAX = 4096;
@@ -22,7 +22,7 @@ const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
  * checks at most this often. The interval is much shorter than any lease's TTL, so the check is
  * never skipped after a stall that could have expired a lease.
  */
-const DEADLINE_CHECK_MS = 250;
+const LEASE_EXPIRY_CHECK_INTERVAL_MS = 250;
 
 export interface ClientCallsOptions {
   /** Default request timeout, in ms. */
@@ -31,7 +31,7 @@ export interface ClientCallsOptions {
    * True if the program set no timeout. The default is then extended if the cluster was slowed down
    * with `quorate up --slow`.
    */
-  readonly isPaced?: boolean;
+  readonly isDefaultTimeout?: boolean;
   /** Whether writes use sessions. */
   readonly sessions: boolean;
 }
@@ -41,7 +41,7 @@ export interface ClientResource {
   /** The client was closed. */
   end(error: RequestError): void;
   /** Present if the object needs an open client in order to stop. Called before `end`. */
-  finish?(): Promise<void>;
+  stopBeforeClose?(): Promise<void>;
   /**
    * Present if the object can expire. Ends it if its deadline has passed, without waiting for its
    * timer.
@@ -58,7 +58,7 @@ export interface ClientResource {
  * The interface through which reads, writes, leases and locks make requests. A namespace wraps it
  * to add its key prefix.
  */
-export type ClientCalls = Omit<CallRunner, "close" | "finishParts" | "historyChanged">;
+export type ClientCalls = Omit<CallRunner, "close" | "stopResourcesBeforeClose" | "historyChanged">;
 
 /**
  * Runs all requests of one client. Limits how many are in flight, assigns writes to sessions, and
@@ -75,15 +75,18 @@ export class CallRunner {
    * request or watch fails with this error.
    */
   #unreportedHistoryError: RequestError | null = null;
-  #outstanding = 0;
+  #outstandingCount = 0;
   #outstandingBytes = 0;
   #deadlinesCheckedAtMs = -Infinity;
   #closed = false;
 
-  constructor(context: CallContext, { timeoutMs, isPaced = false, sessions }: ClientCallsOptions) {
+  constructor(
+    context: CallContext,
+    { timeoutMs, isDefaultTimeout = false, sessions }: ClientCallsOptions,
+  ) {
     this.context = context;
     this.#baseTimeoutMs = timeoutMs;
-    this.#isDefaultTimeout = isPaced;
+    this.#isDefaultTimeout = isDefaultTimeout;
     this.#sessions = sessions ? this.#createSessions() : null;
   }
 
@@ -98,7 +101,7 @@ export class CallRunner {
   }
 
   /** Records the revision of a reply, so that later reads return nothing older. */
-  saw(revision: number): void {
+  noteRevision(revision: number): void {
     const { lineage } = this.context.nodes;
     if (revision > lineage.revision) lineage.revision = revision;
   }
@@ -120,7 +123,7 @@ export class CallRunner {
   }
 
   /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
-  takeUnreported(): RequestError | null {
+  takeUnreportedHistoryError(): RequestError | null {
     const error = this.#unreportedHistoryError;
     this.#unreportedHistoryError = null;
     return error;
@@ -131,7 +134,7 @@ export class CallRunner {
     const limits = options.limits(this.timeoutMs);
     const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlow !== undefined;
     if (isTimeoutKnown || options.get("timeoutMs") !== null) return limits;
-    return { ...limits, extraMs: () => this.timeoutMs - this.#baseTimeoutMs };
+    return { ...limits, slowModeExtensionMs: () => this.timeoutMs - this.#baseTimeoutMs };
   }
 
   /**
@@ -143,8 +146,10 @@ export class CallRunner {
     limits: RequestLimits,
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
-    const trace = isTraced() ? this.#trace(build(() => null)) : null;
-    if (this.#unreportedHistoryError !== null) return rejected(this.takeUnreported(), trace);
+    const trace = hasRequestSubscribers() ? this.#trace(build(() => null)) : null;
+    if (this.#unreportedHistoryError !== null) {
+      return traceAndReject(this.takeUnreportedHistoryError(), trace);
+    }
     if (limits.signal !== null) this.#checkDeadlines();
     const sessions = this.#sessions;
     return this.#admit(sizeBytes, trace, (owner) => {
@@ -152,7 +157,7 @@ export class CallRunner {
         const request = build(() => null);
         this.#startCall({ request, effect: request.effect, limits, owner, trace });
       } else {
-        const send: SendWrite<Result> = (operation, remaining, writer) => {
+        const send: SendWrite<Result> = (operation, remaining, sessionWrite) => {
           const request = build(operation);
           const isDeduplicated = request.isCommand !== true || sessions.coversCommands;
           this.#startCall({
@@ -164,7 +169,7 @@ export class CallRunner {
                 ),
             effect: isDeduplicated ? "once" : "write",
             limits: remaining,
-            owner: writer,
+            owner: sessionWrite,
             trace,
           });
         };
@@ -179,9 +184,9 @@ export class CallRunner {
     limits: RequestLimits,
     request: CallRequest<Result>,
   ): Promise<Result> {
-    const trace = isTraced() ? this.#trace(request) : null;
+    const trace = hasRequestSubscribers() ? this.#trace(request) : null;
     if (this.#unreportedHistoryError !== null && request.pinnedTo === null) {
-      return rejected(this.takeUnreported(), trace);
+      return traceAndReject(this.takeUnreportedHistoryError(), trace);
     }
     return this.#admit(sizeBytes, trace, (owner) =>
       this.#startCall({ request, effect: request.effect, limits, owner, trace }),
@@ -204,8 +209,10 @@ export class CallRunner {
   }
 
   /** Stops the resources that need an open client in order to stop. Null if there are none. */
-  finishParts(): Promise<unknown> | null {
-    const finishing = [...this.#resources].flatMap((resource) => resource.finish?.() ?? []);
+  stopResourcesBeforeClose(): Promise<unknown> | null {
+    const finishing = [...this.#resources].flatMap(
+      (resource) => resource.stopBeforeClose?.() ?? [],
+    );
     return finishing.length === 0 ? null : Promise.allSettled(finishing);
   }
 
@@ -230,7 +237,7 @@ export class CallRunner {
    */
   #checkDeadlines(): void {
     const nowMs = this.context.platform.stack.nowMs();
-    if (nowMs - this.#deadlinesCheckedAtMs < DEADLINE_CHECK_MS) return;
+    if (nowMs - this.#deadlinesCheckedAtMs < LEASE_EXPIRY_CHECK_INTERVAL_MS) return;
     this.#deadlinesCheckedAtMs = nowMs;
     for (const resource of this.#resources) resource.checkDeadline?.(nowMs);
   }
@@ -283,22 +290,22 @@ export class CallRunner {
     begin: (owner: CallOwner<Result>) => void,
   ): Promise<Result> {
     const refusal = this.#checkAdmission(sizeBytes);
-    if (refusal !== null) return rejected(refusal, trace);
-    this.#outstanding += 1;
+    if (refusal !== null) return traceAndReject(refusal, trace);
+    this.#outstandingCount += 1;
     this.#outstandingBytes += sizeBytes;
     return new Promise((resolve) => {
-      const end = (): void => {
-        this.#outstanding -= 1;
+      const releaseCapacity = (): void => {
+        this.#outstandingCount -= 1;
         this.#outstandingBytes -= sizeBytes;
       };
       const owner = {
         done: (result: Result): void => {
-          end();
+          releaseCapacity();
           trace?.succeeded();
           resolve(result);
         },
         failed: (error: unknown): void => {
-          end();
+          releaseCapacity();
           if (error instanceof RequestError && error.code === "historyChanged") {
             this.#unreportedHistoryError = null;
           }
@@ -319,7 +326,7 @@ export class CallRunner {
     request: CallRequest<Result>,
   ): StartedCall<Result> {
     const { promise, resolve, reject } = deferred<Result>();
-    const trace = isTraced() ? this.#trace(request) : null;
+    const trace = hasRequestSubscribers() ? this.#trace(request) : null;
     const owner = {
       done: (result: Result): void => {
         trace?.succeeded();
@@ -359,10 +366,10 @@ export class CallRunner {
   #checkAdmission(sizeBytes: number): RequestError | null {
     if (this.#closed) return closedError();
     const isFull =
-      this.#outstanding >= OUTSTANDING_MAX ||
+      this.#outstandingCount >= OUTSTANDING_MAX ||
       this.#outstandingBytes + sizeBytes > OUTSTANDING_MAX_BYTES;
     if (!isFull) return null;
-    const message = `too many requests or bytes in flight (${this.#outstanding} requests): wait for some to finish`;
+    const message = `too many requests or bytes in flight (${this.#outstandingCount} requests): wait for some to finish`;
     return new RequestError("tooManyOutstanding", "notApplied", { message });
   }
 }
@@ -376,7 +383,7 @@ export function rejectOnThrow<Result>(run: () => Promise<Result>): Promise<Resul
   }
 }
 
-function rejected(error: RequestError | null, trace: RequestTrace | null): Promise<never> {
+function traceAndReject(error: RequestError | null, trace: RequestTrace | null): Promise<never> {
   trace?.failed(error);
   return rejectionForCaller(error);
 }
@@ -432,7 +439,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
   readonly #spec: WriteSpec<Result>;
   readonly #beganMs: number;
   /** The session and serial number of this write. Null until they are assigned. */
-  #slot: Slot | null = null;
+  #slot: WriteSlot | null = null;
 
   constructor(sessions: Sessions, stack: NetworkStack, spec: WriteSpec<Result>) {
     this.#sessions = sessions;
@@ -476,8 +483,8 @@ class SessionWrite<Result> implements CallOwner<Result> {
     }
     // Trace the retry only if a node rejected the write. A write that was still waiting for a slot
     // has made no attempt.
-    const refused = error.attempts.find((attempt) => attempt.error === error.cause);
-    if (refused !== undefined) this.#spec.trace?.retry(refused.endpoint, error.code);
+    const refusedAttempt = error.attempts.find((attempt) => attempt.error === error.cause);
+    if (refusedAttempt !== undefined) this.#spec.trace?.retry(refusedAttempt.endpoint, error.code);
     this.begin(this.#limitsLeft());
   }
 
@@ -486,7 +493,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     this.#send(slot, this.#limitsLeft());
   }
 
-  #send(slot: Slot, limits: RequestLimits): void {
+  #send(slot: WriteSlot, limits: RequestLimits): void {
     this.#slot = slot;
     this.#spec.send(() => slot.session.operation(slot.serial), limits, this);
   }

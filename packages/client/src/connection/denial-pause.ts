@@ -19,7 +19,7 @@ const PAUSE_MAX_MS = 10_000;
  * How long a watch or an election observer keeps retrying while access is denied. It then fails,
  * because throwing is the only way to tell the caller's `for await` loop about the denial.
  */
-export const DENIED_MAX_MS = 60_000;
+export const ACCESS_DENIED_RETRY_MAX_MS = 60_000;
 
 interface SharedPause {
   readonly retries: Set<() => void>;
@@ -57,7 +57,7 @@ export function retryAfterDenial(context: CallContext, retry: () => void): () =>
 }
 
 /** Like {@link retryAfterDenial}. Also resolves when `signal` aborts. */
-export function denialPause(context: CallContext, signal: AbortSignal): Promise<void> {
+export function waitAfterAccessDenied(context: CallContext, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => {
     const finish = (): void => {

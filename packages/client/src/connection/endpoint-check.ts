@@ -14,7 +14,7 @@ import type { NodeLink } from "./node-link.ts";
  * How long after the first reply the check waits for the remaining endpoints. This delays a
  * client's first request.
  */
-const WAIT_MS = 300;
+const WAIT_FOR_ENDPOINTS_MS = 300;
 /** The shorter wait that applies if most endpoints have replied, and belong to the same cluster. */
 const WAIT_FOR_MINORITY_MS = 100;
 
@@ -33,25 +33,25 @@ export interface EndpointCheckOptions {
 export class EndpointCheck {
   readonly #options: EndpointCheckOptions;
   readonly #configuredLinks: readonly NodeLink[];
-  readonly #onResolved: (chosen: readonly string[]) => void;
+  readonly #onConflictResolved: (chosen: readonly string[]) => void;
   readonly #statuses = new Map<NodeLink, NodeStatus>();
-  #beganMs: number | null = null;
+  #waitStartMs: number | null = null;
   #hasPassed = false;
   #sawSeveralClusters = false;
   #hasWarned = false;
 
   /**
-   * @param onResolved called if the check passes after the endpoints had led to different clusters.
-   * It gets the endpoints of the cluster to use.
+   * @param onConflictResolved called if the check passes after the endpoints had led to different
+   * clusters. It gets the endpoints of the cluster to use.
    */
   constructor(
     options: EndpointCheckOptions,
     configured: readonly NodeLink[],
-    onResolved: (chosen: readonly string[]) => void,
+    onConflictResolved: (chosen: readonly string[]) => void,
   ) {
     this.#options = options;
     this.#configuredLinks = [...new Set(configured)];
-    this.#onResolved = onResolved;
+    this.#onConflictResolved = onConflictResolved;
   }
 
   get hasPassed(): boolean {
@@ -64,16 +64,16 @@ export class EndpointCheck {
   }
 
   /** The configured endpoints that have no status on their current connection. */
-  get unheard(): NodeLink[] {
+  get linksWithoutStatus(): NodeLink[] {
     return this.#configuredLinks.filter((link) => !this.#statuses.has(link));
   }
 
   /** Records the status of a configured endpoint or of a voter's address. */
-  note(link: NodeLink, status: NodeStatus): void {
+  recordStatus(link: NodeLink, status: NodeStatus): void {
     // A cluster's `origin` is a unique id chosen at its creation. Take it from the handshake,
     // because older nodes do not report it in their status.
     this.#statuses.set(link, { ...status, origin: link.nodeHello?.origin ?? null });
-    if (this.#hasPassed) this.#warnOnce(this.#describeMixed());
+    if (this.#hasPassed) this.#warnOnce(this.#describeMixedClusters());
   }
 
   forget(link: NodeLink): void {
@@ -86,7 +86,7 @@ export class EndpointCheck {
    *
    * @param hasWaited the caller has already given every endpoint time to reply.
    */
-  judge(hasWaited = false): RequestError | null {
+  evaluate(hasWaited = false): RequestError | null {
     if (this.#hasPassed) return null;
     const { clusterId } = this.#options;
     const eligible = this.#configuredLinks.filter(
@@ -101,14 +101,17 @@ export class EndpointCheck {
     ) {
       return null;
     }
-    const groups = this.#clustersAt(eligible);
+    const groups = this.#groupByCluster(eligible);
     const endpoints = this.#configuredLinks.map(({ endpoint }) => endpoint);
-    const candidates = groups.filter((group) => !isMisplacedGroup(group, groups.flat(), endpoints));
+    const candidates = groups.filter(
+      (group) => !seemsStartedOnWrongVolumes(group, groups.flat(), endpoints),
+    );
     const isMixed = candidates.length > 1;
     this.#sawSeveralClusters ||= groups.length > 1;
     // Keep waiting if the nodes disagree, too. That may be temporary, because the nodes of a new
     // cluster learn its origin one by one.
-    const isUndecided = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
+    const isUndecided =
+      isMixed || this.linksWithoutStatus.some(({ isUnreachable }) => !isUnreachable);
     if (this.isPending && isUndecided && !hasWaited && this.#mayKeepWaiting(eligible.length)) {
       return null;
     }
@@ -118,18 +121,22 @@ export class EndpointCheck {
     }
     this.#hasPassed = true;
     const nodesWithLeader = candidates.flat().filter(hasLeader);
-    if (this.#sawSeveralClusters) this.#onResolved(nodesWithLeader.map(({ address }) => address));
-    this.#warnOnce(this.#describeMixed() ?? this.#describeSilentNonMembers());
+    if (this.#sawSeveralClusters) {
+      this.#onConflictResolved(nodesWithLeader.map(({ address }) => address));
+    }
+    this.#warnOnce(this.#describeMixedClusters() ?? this.#describeSilentNonMembers());
     return null;
   }
 
-  #mayKeepWaiting(replies: number): boolean {
+  #mayKeepWaiting(replyCount: number): boolean {
     const { platform, timeoutMs } = this.#options;
     const nowMs = platform.stack.nowMs();
-    this.#beganMs ??= nowMs;
-    const isAgreed = !this.#sawSeveralClusters && 2 * replies > this.#configuredLinks.length;
+    this.#waitStartMs ??= nowMs;
+    const hasAgreeingMajority =
+      !this.#sawSeveralClusters && 2 * replyCount > this.#configuredLinks.length;
     return (
-      nowMs - this.#beganMs < Math.min(isAgreed ? WAIT_FOR_MINORITY_MS : WAIT_MS, timeoutMs / 4)
+      nowMs - this.#waitStartMs <
+      Math.min(hasAgreeingMajority ? WAIT_FOR_MINORITY_MS : WAIT_FOR_ENDPOINTS_MS, timeoutMs / 4)
     );
   }
 
@@ -137,7 +144,7 @@ export class EndpointCheck {
    * Groups the nodes by cluster. Empty if every node has proved that it belongs to the client's
    * cluster.
    */
-  #clustersAt(links: readonly NodeLink[]): (StatusAt & { isOwn: boolean })[][] {
+  #groupByCluster(links: readonly NodeLink[]): (StatusAt & { isOwn: boolean })[][] {
     if (links.every(({ mismatch }) => mismatch === null)) return [];
     return distinctClusters(
       links.flatMap((link) => {
@@ -149,11 +156,11 @@ export class EndpointCheck {
     );
   }
 
-  #describeMixed(): string | null {
-    const groups = this.#clustersAt([...this.#statuses.keys()]);
-    const own = groups.flat().find(({ isOwn }) => isOwn);
-    if (groups.length > 1 && own !== undefined) {
-      return `${describeClusters(groups)}; using the one at ${own.address}`;
+  #describeMixedClusters(): string | null {
+    const groups = this.#groupByCluster([...this.#statuses.keys()]);
+    const ownClusterNode = groups.flat().find(({ isOwn }) => isOwn);
+    if (groups.length > 1 && ownClusterNode !== undefined) {
+      return `${describeClusters(groups)}; using the one at ${ownClusterNode.address}`;
     }
     return describeWorkingPredecessor(
       [...this.#statuses].map(([{ endpoint }, status]) => ({ address: endpoint, status })),
@@ -171,7 +178,7 @@ export class EndpointCheck {
       // addresses differ. If `replaces` is not empty, the cluster was recovered, and may have
       // dropped most of its members.
       if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
-      const nonMembers = this.unheard
+      const nonMembers = this.linksWithoutStatus
         .map((link) => link.endpoint)
         .filter((one) => !addresses.has(one));
       if (2 * nonMembers.length <= this.#configuredLinks.length) return null;
@@ -196,7 +203,7 @@ function hasLeader({ status }: StatusAt): boolean {
  * The signs are that `group` has no leader, and that its nodes are at the member addresses of a
  * cluster with a leader. The configured endpoints are then correct.
  */
-function isMisplacedGroup(
+function seemsStartedOnWrongVolumes(
   group: readonly StatusAt[],
   allNodes: readonly StatusAt[],
   endpoints: readonly string[],

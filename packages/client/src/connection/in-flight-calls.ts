@@ -1,6 +1,6 @@
 import type { NetworkStack, StackTimer } from "@quorate/wire/net";
 import { SequenceMap } from "@quorate/wire";
-import { afterLong } from "../runtime/long-timer.ts";
+import { setLongTimeout } from "../runtime/long-timer.ts";
 import type { RequestError } from "../runtime/request-error.ts";
 
 /** A client call that can be failed early, whatever its result type. */
@@ -8,7 +8,7 @@ export interface Interruptible {
   /** Fails the call early. The error says whether the request may have been applied. */
   interrupt(code: "canceled" | "closed", why: string): void;
   /** The error for a caller that has waited for `timeoutMs`. The call itself continues. */
-  overdue(timeoutMs: number): RequestError;
+  timeoutError(timeoutMs: number): RequestError;
 }
 
 /** A call with deadlines, driven by the shared timer. */
@@ -51,13 +51,13 @@ export class InFlightCalls {
   }
 
   /** Makes sure that the timer fires by `dueMs`. */
-  expect(dueMs: number, nowMs: number): void {
+  scheduleWake(dueMs: number, nowMs: number): void {
     if (dueMs >= this.#timerDueMs) return;
     this.#timer?.cancel();
     this.#timerDueMs = dueMs;
     // The minimum delay prevents a busy loop while the clock has not advanced.
     const delayMs = Math.max(TIMER_DELAY_MIN_MS, dueMs - nowMs);
-    this.#timer = afterLong(this.#stack, delayMs, () => this.#wake());
+    this.#timer = setLongTimeout(this.#stack, delayMs, () => this.#wakeDueCalls());
     this.#timer.unref();
   }
 
@@ -70,16 +70,16 @@ export class InFlightCalls {
     this.#timer?.cancel();
   }
 
-  #wake(): void {
+  #wakeDueCalls(): void {
     this.#timerDueMs = Infinity;
     this.#timer = null;
     const nowMs = this.#stack.nowMs();
-    let nextMs = Infinity;
+    let nextDueMs = Infinity;
     for (const [callId, call] of this.#calls.entries()) {
       // Check that the call is still registered, because waking one call may end another.
       if (call.dueMs <= nowMs && this.#calls.get(callId) === call) call.wake(nowMs);
-      if (this.#calls.get(callId) === call) nextMs = Math.min(nextMs, call.dueMs);
+      if (this.#calls.get(callId) === call) nextDueMs = Math.min(nextDueMs, call.dueMs);
     }
-    this.expect(nextMs, nowMs);
+    this.scheduleWake(nextDueMs, nowMs);
   }
 }

@@ -14,7 +14,10 @@ import { NodeLink, type LinkOptions } from "./node-link.ts";
 import type { Mismatch, PinnedLineage } from "./pinned-lineage.ts";
 
 export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOptions {
-  readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "admitsReply" | "onLost">;
+  readonly link: Omit<
+    LinkOptions,
+    "endpoint" | "onHello" | "shouldAcceptReply" | "onConnectionLost"
+  >;
 }
 
 /**
@@ -27,7 +30,7 @@ export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOpt
  */
 export class KnownNodes {
   /** Checks, before the first request, that all configured endpoints lead to the same cluster. */
-  readonly check: EndpointCheck;
+  readonly sameClusterCheck: EndpointCheck;
   /**
    * Whether the node of the latest handshake runs in slow mode (the setting `slow`). Undefined
    * before the first handshake.
@@ -38,17 +41,17 @@ export class KnownNodes {
   readonly #linkList: NodeLink[] = [];
   /** Node ids by endpoint, only for nodes of the client's lineage. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
-  readonly #guard: LineageGuard;
+  readonly #lineageGuard: LineageGuard;
   /** Connections whose node has been asked to prove its membership. */
   readonly #statusRequested: WeakSet<Hello> = new WeakSet();
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
-  #leader: string | null = null;
+  #leaderEndpoint: string | null = null;
   /**
-   * If `#leader` is a follower that forwards requests, the id of the real leader, which this client
-   * cannot reach. Otherwise null.
+   * If `#leaderEndpoint` is a follower that forwards requests, the id of the real leader, which
+   * this client cannot reach. Otherwise null.
    */
-  #forwardsTo: NodeId | null = null;
+  #forwardedLeaderId: NodeId | null = null;
   /** The highest term known to have a leader. A leader of an earlier term is stale. */
   #leaderTerm: Term = 0;
   /**
@@ -60,7 +63,7 @@ export class KnownNodes {
 
   constructor(options: KnownNodesOptions) {
     this.#options = options;
-    this.#guard = new LineageGuard(options, {
+    this.#lineageGuard = new LineageGuard(options, {
       links: () => this.#linkList,
       voters: () => this.#voters,
       voterLinks: () => this.#voterLinks(),
@@ -68,17 +71,17 @@ export class KnownNodes {
       hasSeenLeader: () => this.#leaderTerm !== 0,
       onAccepted: (endpoint, nodeId) => this.#nodeIds.set(endpoint, nodeId),
       onRejected: (endpoint) => this.forgetLeader(endpoint),
-      isEndpointCheckPending: () => this.check.isPending,
+      isEndpointCheckPending: () => this.sameClusterCheck.isPending,
       reset: () => this.#forgetMembers(),
     });
     const configured = options.endpoints.map((endpoint) => this.link(endpoint));
-    this.check = new EndpointCheck(options, configured, (chosen) =>
-      this.#guard.repinFromEndpoints(chosen),
+    this.sameClusterCheck = new EndpointCheck(options, configured, (chosen) =>
+      this.#lineageGuard.repinFromEndpoints(chosen),
     );
   }
 
   get lineage(): PinnedLineage {
-    return this.#guard.lineage;
+    return this.#lineageGuard.lineage;
   }
 
   get endpoints(): string[] {
@@ -91,7 +94,7 @@ export class KnownNodes {
 
   /** The endpoint for requests that need the leader: the leader, or a follower that forwards to it. */
   get leader(): string | null {
-    return this.check.isPending ? null : this.#leader;
+    return this.sameClusterCheck.isPending ? null : this.#leaderEndpoint;
   }
 
   has(endpoint: string): boolean {
@@ -120,8 +123,8 @@ export class KnownNodes {
       ...this.#options.link,
       endpoint,
       onHello: () => this.#onHello(link),
-      admitsReply: (reply, request) => this.#guard.checkReply(link, reply, request),
-      onLost: () => this.#onConnectionLost(endpoint),
+      shouldAcceptReply: (reply, request) => this.#lineageGuard.checkReply(link, reply, request),
+      onConnectionLost: () => this.#onConnectionLost(endpoint),
     });
     this.#links.set(endpoint, link);
     this.#linkList.push(link);
@@ -131,8 +134,8 @@ export class KnownNodes {
   /**
    * The next connected endpoint, round-robin, or null. Returns `avoid` only if there is no other.
    */
-  anyConnected(avoid: string | null = null): string | null {
-    if (this.check.isPending) return null;
+  nextConnectedEndpoint(avoid: string | null = null): string | null {
+    if (this.sameClusterCheck.isPending) return null;
     const links = this.#linkList;
     let avoided: string | null = null;
     for (let left = links.length; left > 0; left -= 1) {
@@ -150,17 +153,17 @@ export class KnownNodes {
    * cluster the client is bound to.
    */
   trust(endpoint: string): void {
-    if (this.#guard.trust(endpoint)) this.#onHello(this.link(endpoint));
+    if (this.#lineageGuard.trust(endpoint)) this.#onHello(this.link(endpoint));
   }
 
   /**
    * Updates the members and the leader from a node's status. If the node is not in the client's
    * lineage, returns the mismatch instead.
    */
-  learn(endpoint: string, status: NodeStatus): Mismatch | null {
-    const mismatch = this.#guard.checkStatus(this.link(endpoint), status);
+  learnFromStatus(endpoint: string, status: NodeStatus): Mismatch | null {
+    const mismatch = this.#lineageGuard.checkStatus(this.link(endpoint), status);
     if (mismatch === null) this.#applyStatus(endpoint, status);
-    this.#recordForCheck(this.link(endpoint), status);
+    this.#recordForEndpointCheck(this.link(endpoint), status);
     return mismatch;
   }
 
@@ -169,9 +172,11 @@ export class KnownNodes {
    * endpoint. Other addresses are left out, because the user may deliberately request the status of
    * another cluster's node.
    */
-  #recordForCheck(link: NodeLink, status: NodeStatus): void {
+  #recordForEndpointCheck(link: NodeLink, status: NodeStatus): void {
     const isVoter = this.#voters.some(({ address }) => address === link.endpoint);
-    if (isVoter || this.#options.endpoints.includes(link.endpoint)) this.check.note(link, status);
+    if (isVoter || this.#options.endpoints.includes(link.endpoint)) {
+      this.sameClusterCheck.recordStatus(link, status);
+    }
   }
 
   #applyStatus(endpoint: string, status: NodeStatus): void {
@@ -182,7 +187,7 @@ export class KnownNodes {
       this.#configurationIndex = status.configurationIndex;
       this.#voters = status.members.filter(({ voter }) => voter);
     }
-    this.#guard.recheckUnproven();
+    this.#lineageGuard.recheckUnproven();
     for (const link of this.#linkList) this.#probeIfUnproven(link);
     const hasLeader = status.role === "leader" || status.leaderId !== null;
     if (hasLeader) this.#learnTerm(this.link(endpoint), status.currentTerm);
@@ -208,9 +213,11 @@ export class KnownNodes {
    * leader, so that the client returns to it once it can.
    */
   #stillForwards(endpoint: string, status: NodeStatus): boolean {
-    if (this.#leader !== endpoint || this.#forwardsTo !== status.leaderId) return false;
-    const leaderLink = this.unreachedLeader(status);
-    leaderLink?.warm();
+    if (this.#leaderEndpoint !== endpoint || this.#forwardedLeaderId !== status.leaderId) {
+      return false;
+    }
+    const leaderLink = this.disconnectedLeaderLink(status);
+    leaderLink?.startConnecting();
     return leaderLink !== null;
   }
 
@@ -218,7 +225,13 @@ export class KnownNodes {
    * Given a follower's status, returns the link to its leader if the follower is connected to that
    * leader and this client is not. Otherwise null.
    */
-  unreachedLeader({ role, leaderId, currentTerm, members, peers }: NodeStatus): NodeLink | null {
+  disconnectedLeaderLink({
+    role,
+    leaderId,
+    currentTerm,
+    members,
+    peers,
+  }: NodeStatus): NodeLink | null {
     const leader = members.find(({ id }) => id === leaderId);
     if (role !== "follower" || leader === undefined || currentTerm < this.#leaderTerm) return null;
     // Skip this check if the peer list is empty: it may be hidden from a user without the `monitor`
@@ -245,13 +258,13 @@ export class KnownNodes {
 
   /**
    * Caches the leader's endpoint, but only if it is safe to write to, since all writes go there.
-   * Otherwise `#leader` becomes null, and writes wait while the client polls the nodes' statuses
-   * for a leader.
+   * Otherwise `#leaderEndpoint` becomes null, and writes wait while the client polls the nodes'
+   * statuses for a leader.
    */
   #setLeader(endpoint: string | null, forwardsTo: NodeId | null): void {
     const isUsable = endpoint !== null && this.mayWriteTo(endpoint);
-    this.#leader = isUsable ? endpoint : null;
-    this.#forwardsTo = isUsable ? forwardsTo : null;
+    this.#leaderEndpoint = isUsable ? endpoint : null;
+    this.#forwardedLeaderId = isUsable ? forwardsTo : null;
   }
 
   /**
@@ -270,7 +283,7 @@ export class KnownNodes {
    * Follows a redirect to the leader. Returns the endpoint to try, or null if it is unreachable and
    * this client has never connected to it.
    */
-  leaderNamed(leaderId: NodeId | null, address: string): string | null {
+  followLeaderHint(leaderId: NodeId | null, address: string): string | null {
     const endpoint = leaderId === null ? address : this.#endpointOf(leaderId, address);
     const { isUnreachable, wasEverConnected } = this.link(endpoint);
     if (isUnreachable && !wasEverConnected) return null;
@@ -280,7 +293,7 @@ export class KnownNodes {
 
   /** Clears the cached leader if it is `endpoint`. */
   forgetLeader(endpoint: string): void {
-    if (this.#leader === endpoint) this.#setLeader(null, null);
+    if (this.#leaderEndpoint === endpoint) this.#setLeader(null, null);
   }
 
   close(): void {
@@ -288,7 +301,7 @@ export class KnownNodes {
   }
 
   #onHello(link: NodeLink): void {
-    this.#guard.checkHello(link);
+    this.#lineageGuard.checkHello(link);
     if (link.mismatch?.kind !== "foreign" && link.nodeHello !== null) {
       this.isSlow = link.nodeHello.isSlow === true;
       if (this.isSlow) this.#options.platform.onSlow?.();
@@ -296,12 +309,12 @@ export class KnownNodes {
     this.#probeIfUnproven(link);
     // This node belongs to another cluster, and the warning about that needs its status. The search
     // for a leader usually requests the status, but may already have ended.
-    if (link.mismatch?.kind === "foreign" && this.check.hasPassed) {
-      this.#requestStatus(link, (status) => this.#recordForCheck(link, status));
+    if (link.mismatch?.kind === "foreign" && this.sameClusterCheck.hasPassed) {
+      this.#requestStatus(link, (status) => this.#recordForEndpointCheck(link, status));
     }
     if (link.mismatch !== null) return;
-    if (link.nodeHello?.from === this.#forwardsTo) this.#setLeader(link.endpoint, null);
-    this.#guard.recheckUnproven();
+    if (link.nodeHello?.from === this.#forwardedLeaderId) this.#setLeader(link.endpoint, null);
+    this.#lineageGuard.recheckUnproven();
   }
 
   /**
@@ -316,7 +329,7 @@ export class KnownNodes {
     if (hello.origin !== undefined || !hello.capabilities.includes(HISTORY_CAPABILITY)) return;
     if (!this.#voters.some(({ id }) => id === hello.from)) return;
     this.#statusRequested.add(hello);
-    this.#requestStatus(link, (status) => this.learn(link.endpoint, status));
+    this.#requestStatus(link, (status) => this.learnFromStatus(link.endpoint, status));
   }
 
   #requestStatus(link: NodeLink, onStatus: (status: NodeStatus) => void): void {
@@ -365,9 +378,9 @@ export class KnownNodes {
 
   /** When the leader's connection is lost, connects to the other nodes ahead of the failover. */
   #onConnectionLost(endpoint: string): void {
-    this.check.forget(this.link(endpoint));
-    if (this.#leader !== endpoint) return;
+    this.sameClusterCheck.forget(this.link(endpoint));
+    if (this.#leaderEndpoint !== endpoint) return;
     this.#setLeader(null, null);
-    for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.warm();
+    for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.startConnecting();
   }
 }

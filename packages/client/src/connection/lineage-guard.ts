@@ -10,7 +10,7 @@ import {
 } from "@quorate/wire";
 import type { NodeLink } from "./node-link.ts";
 import { type Mismatch, mismatch, PinnedLineage } from "./pinned-lineage.ts";
-import { isForStore } from "./request-traits.ts";
+import { isStoreRequest } from "./request-traits.ts";
 
 export interface LineageGuardOptions {
   readonly endpoints: readonly string[];
@@ -20,7 +20,7 @@ export interface LineageGuardOptions {
    * Called when the client has switched to a new lineage: a rebuilt, restored or recovered cluster
    * that has replaced its own.
    */
-  onLineageChanged(why: string): void;
+  onHistoryChanged(why: string): void;
 }
 
 /** The guard's access to the client's view of the cluster. */
@@ -87,7 +87,7 @@ export class LineageGuard {
   /** Accepts or rejects a connected node by its hello. */
   checkHello(link: NodeLink): void {
     this.#acceptOrReject(link);
-    this.#switchIfSuccessor(link);
+    this.#switchIfRestoredOrRecovered(link);
   }
 
   /**
@@ -98,7 +98,7 @@ export class LineageGuard {
   checkReply(link: NodeLink, reply: ClientReply, request: ClientRequest): boolean {
     const { nodeHello } = link;
     if (nodeHello === null || this.#lineage.admitsReply(nodeHello, reply)) return true;
-    if (!isForStore(request)) return true;
+    if (!isStoreRequest(request)) return true;
     this.#acceptOrReject(link);
     // Reconnect: the remaining replies on this connection are useless, and another process has
     // probably taken over the address.
@@ -106,19 +106,24 @@ export class LineageGuard {
     return false;
   }
 
-  /** Reconsiders a rejected node in the light of its status. Returns the mismatch that remains, if any. */
+  /**
+   * Reconsiders a rejected node in the light of its status. Returns the mismatch that remains, if
+   * any.
+   */
   checkStatus(link: NodeLink, status: NodeStatus): Mismatch | null {
-    this.#switchIfSuccessor(link);
-    if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
+    this.#switchIfRestoredOrRecovered(link);
+    if (link.mismatch?.refusal.code === "otherHistory") this.#acceptOrRepinByStatus(link, status);
     if (status.leaderId !== null && link.nodeHello !== null && this.#mayHaveStaleHello(link)) {
       const { mismatch: unproven } = link;
       this.#reconnectedBootIds.add(link.nodeHello.bootId);
       link.reconnect();
       return unproven;
     }
-    if (link.mismatch !== null && status.leaderId !== null) this.#switchIfReplaced(link, status);
+    if (link.mismatch !== null && status.leaderId !== null) {
+      this.#switchIfVotersReplaced(link, status);
+    }
     const linkMismatch = link.mismatch;
-    if (linkMismatch?.kind === "unproven") link.renewHello();
+    if (linkMismatch?.kind === "unproven") link.refreshHello();
     return linkMismatch;
   }
 
@@ -128,7 +133,7 @@ export class LineageGuard {
    */
   repinFromEndpoints(chosen: readonly string[]): void {
     if (this.#trustedEndpoints.size > 0) return;
-    this.#lineage.reopen(this.#options.clusterId);
+    this.#lineage.unpin(this.#options.clusterId);
     this.#view.reset();
     const links = this.#view.links();
     // The first link that is checked decides the lineage.
@@ -158,11 +163,11 @@ export class LineageGuard {
 
   #findMismatch(endpoint: string, hello: Hello, hasMatchingMembers: boolean): Mismatch | null {
     const lineage = this.#lineage;
-    if (lineage.isOpen && !this.#mayPinLineage(endpoint)) {
+    if (lineage.isUnpinned && !this.#mayPinLineage(endpoint)) {
       return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
     }
-    const linkMismatch = lineage.compare(hello);
-    if (linkMismatch !== null || hasMatchingMembers || lineage.recognizes(hello)) {
+    const linkMismatch = lineage.findMismatch(hello);
+    if (linkMismatch !== null || hasMatchingMembers || lineage.isProvenToBelong(hello)) {
       return linkMismatch;
     }
     // The client knows no origin, so there is none to compare. The expected name at the expected
@@ -188,8 +193,8 @@ export class LineageGuard {
    * Uses a node's status to decide whether to accept the node. This is needed while the lineage has
    * no origin, because the cluster is new or runs release 0.1.
    */
-  #proveByStatus(link: NodeLink, status: NodeStatus): void {
-    const mayRepin = this.#lineage.isBlank && !this.#view.hasSeenLeader();
+  #acceptOrRepinByStatus(link: NodeLink, status: NodeStatus): void {
+    const mayRepin = this.#lineage.hasNoOriginOrRevision && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
       // A matching member list is weak proof, because a rebuilt cluster has the same list. Use it
@@ -214,11 +219,11 @@ export class LineageGuard {
    */
   #mayHaveStaleHello({ nodeHello: hello, mismatch: linkMismatch }: NodeLink): boolean {
     if (linkMismatch?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
-    return !this.#lineage.recognizes(hello) && !this.#reconnectedBootIds.has(hello.bootId);
+    return !this.#lineage.isProvenToBelong(hello) && !this.#reconnectedBootIds.has(hello.bootId);
   }
 
   #repin(link: NodeLink): void {
-    this.#lineage.reopen();
+    this.#lineage.unpin();
     this.#view.reset();
     for (const one of [link, ...this.#view.links()]) this.#acceptOrReject(one);
   }
@@ -228,7 +233,7 @@ export class LineageGuard {
    * is enough, even while the old cluster still has a quorum, because the old members stop as soon
    * as they meet that node.
    */
-  #switchIfSuccessor(link: NodeLink): void {
+  #switchIfRestoredOrRecovered(link: NodeLink): void {
     const { nodeHello: hello, endpoint } = link;
     if (hello === null || !this.#lineage.isReplacedBy(hello)) return;
     const mayPinLineage = this.#mayPinLineage(endpoint);
@@ -239,18 +244,21 @@ export class LineageGuard {
       this.#repin(link);
       return;
     }
-    const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
-    next.accept(hello);
-    this.#switchLineage(next, `${hello.from} belongs to a restore or recovery of this cluster`);
+    const nextLineage = new PinnedLineage(this.#options.clusterId, this.#lineage);
+    nextLineage.accept(hello);
+    this.#switchLineage(
+      nextLineage,
+      `${hello.from} belongs to a restore or recovery of this cluster`,
+    );
   }
 
   #hasMatchingMembers({ members }: NodeStatus): boolean {
     const voters = this.#view.voters();
     if (voters.length === 0) return !this.#hasAcceptedNode();
-    const shared = voters.filter((voter) =>
+    const sharedVoters = voters.filter((voter) =>
       members.some(({ id, address }) => id === voter.id && address === voter.address),
     );
-    return 2 * shared.length > voters.length;
+    return 2 * sharedVoters.length > voters.length;
   }
 
   /**
@@ -272,42 +280,44 @@ export class LineageGuard {
    * only if its own lineage can no longer form a quorum, because the other cluster has taken over
    * the addresses of most voters.
    */
-  #switchIfReplaced(link: NodeLink, { members }: NodeStatus): void {
+  #switchIfVotersReplaced(link: NodeLink, { members }: NodeStatus): void {
     if (this.#view.isEndpointCheckPending()) return;
     const { nodeHello, mismatch: linkMismatch } = link;
     const voterLinks = this.#view.voterLinks();
     if (nodeHello === null || linkMismatch === null || !voterLinks.includes(link)) return;
-    const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
-    if (next.compare(nodeHello) !== null) return;
-    next.accept(nodeHello);
+    const nextLineage = new PinnedLineage(this.#options.clusterId, this.#lineage);
+    if (nextLineage.findMismatch(nodeHello) !== null) return;
+    nextLineage.accept(nodeHello);
     const hasAcceptedNode = this.#hasAcceptedNode();
-    const replacedLinks = voterLinks.filter((one) => {
-      const { nodeHello: hello, mismatch: other } = one;
-      if (hello === null || other === null || this.#mayHaveStaleHello(one)) return false;
-      if (other.kind === "unproven" && hasAcceptedNode) return false;
+    const replacedLinks = voterLinks.filter((voterLink) => {
+      const { nodeHello: hello, mismatch: voterMismatch } = voterLink;
+      if (hello === null || voterMismatch === null || this.#mayHaveStaleHello(voterLink)) {
+        return false;
+      }
+      if (voterMismatch.kind === "unproven" && hasAcceptedNode) return false;
       const isMember = members.some(({ id }) => id === hello.from);
-      return isMember && next.compare(hello)?.kind !== "foreign";
+      return isMember && nextLineage.findMismatch(hello)?.kind !== "foreign";
     });
     // `superseded` means that the node's data directory was restored or replaced. If that had
     // happened to this node alone, the other members would reject it. But it has a leader, so the
     // whole cluster shares its lineage, and this one node is enough to switch.
     if (linkMismatch.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
-      this.#switchLineage(next, linkMismatch.refusal.message);
+      this.#switchLineage(nextLineage, linkMismatch.refusal.message);
     } else {
-      for (const one of voterLinks) one.warm();
+      for (const one of voterLinks) one.startConnecting();
     }
   }
 
-  #switchLineage(next: PinnedLineage, why: string): void {
+  #switchLineage(nextLineage: PinnedLineage, why: string): void {
     // Block every link until the calls that began in the old lineage have ended. Otherwise they
     // would be retried against the new lineage.
     for (const link of this.#view.links()) {
       if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
     }
-    this.#lineage.endedBy = why;
-    this.#lineage = next;
+    this.#lineage.endReason = why;
+    this.#lineage = nextLineage;
     this.#view.reset();
-    this.#options.onLineageChanged(why);
+    this.#options.onHistoryChanged(why);
     for (const link of this.#view.links()) this.#acceptOrReject(link);
   }
 }

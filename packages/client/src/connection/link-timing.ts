@@ -27,12 +27,12 @@ export class LinkTiming {
     this.connectTimeoutMs = connectTimeoutMs;
   }
 
-  dialed(): void {
+  onDialStarted(): void {
     this.#dialedAtMs = this.#stack.nowMs();
     this.roundTripMs = 0;
   }
 
-  connected(): void {
+  onConnected(): void {
     this.roundTripMs = this.#stack.nowMs() - this.#dialedAtMs;
     this.connectTimeoutMs = Math.min(Math.max(this.#baseMs, 2 * this.roundTripMs), CONNECT_MAX_MS);
   }
@@ -42,16 +42,16 @@ export class LinkTiming {
    * never accepted the connection, because a longer timeout would delay noticing that the host is
    * back.
    */
-  notConnected({ kind, accepted }: ConnectionError): void {
+  onDialFailed({ kind, accepted }: ConnectionError): void {
     if (kind !== "timeout" || !accepted) return;
     this.connectTimeoutMs = Math.min(2 * this.connectTimeoutMs, CONNECT_MAX_MS);
   }
 
-  sent({ type, requestId }: ClientRequest): void {
+  onRequestSent({ type, requestId }: ClientRequest): void {
     if (type === "Status") this.#timedRequest = { requestId, sentAtMs: this.#stack.nowMs() };
   }
 
-  replied(requestId: RequestId): void {
+  onReply(requestId: RequestId): void {
     if (this.#timedRequest?.requestId !== requestId) return;
     this.roundTripMs = Math.min(
       this.roundTripMs,

@@ -6,7 +6,7 @@ import type { KnownNodes } from "./known-nodes.ts";
  * How often the member list is refreshed. Replacing all members one by one takes far longer, so the
  * client always knows at least one current member.
  */
-const INTERVAL_MS = 5000;
+const REFRESH_INTERVAL_MS = 5000;
 
 /**
  * Refreshes the member list periodically. Otherwise a client would learn of new members only when
@@ -35,16 +35,16 @@ export class MemberSync {
   }
 
   #schedulePoll(): void {
-    this.#timer = this.#stack.after(INTERVAL_MS, () => {
+    this.#timer = this.#stack.after(REFRESH_INTERVAL_MS, () => {
       this.#schedulePoll();
       // Dial other nodes only if necessary, so that a client given one nearby node keeps reading
       // from it.
-      const endpoint = this.#nodes.leader ?? this.#nodes.anyConnected();
+      const endpoint = this.#nodes.leader ?? this.#nodes.nextConnectedEndpoint();
       if (endpoint === null) this.#pollAll();
       else this.#poll(endpoint, () => this.#pollAll());
       // Also poll the configured endpoints that have not replied yet, to detect one that leads to
       // another cluster.
-      for (const link of this.#nodes.check.unheard) this.#poll(link.endpoint);
+      for (const link of this.#nodes.sameClusterCheck.linksWithoutStatus) this.#poll(link.endpoint);
     });
     this.#timer.unref();
   }
@@ -59,8 +59,9 @@ export class MemberSync {
     this.#inFlight.add(endpoint);
     const onResult = (status: NodeStatus | null): void => {
       // Another cluster may have taken the address of a former member.
-      const isOurs = status !== null && this.#nodes.learn(endpoint, status) === null;
-      if (!isOurs || status.retired || status.leaderId === null) onUnreliable?.();
+      const isOurCluster =
+        status !== null && this.#nodes.learnFromStatus(endpoint, status) === null;
+      if (!isOurCluster || status.retired || status.leaderId === null) onUnreliable?.();
       this.#inFlight.delete(endpoint);
     };
     this.#nodes.link(endpoint).request((requestId) => ({ type: "Status", requestId }), {

@@ -24,7 +24,7 @@ import {
 } from "@quorate/wire/net";
 import { LinkTiming } from "./link-timing.ts";
 import type { Mismatch } from "./pinned-lineage.ts";
-import { isForStore, isSupportedBy, writtenBytesOf } from "./request-traits.ts";
+import { isStoreRequest, isSupportedBy, writtenBytesOf } from "./request-traits.ts";
 import { type ConnectionMessage, traceConnection } from "./tracing.ts";
 import type { ClientDialer } from "../security/client-dialer.ts";
 
@@ -33,7 +33,7 @@ import type { ClientDialer } from "../security/client-dialer.ts";
  * small ones overtake them. A request that is abandoned while held back is known to have had no
  * effect.
  */
-const UNWRITTEN_MAX_BYTES = 256 * 1024;
+const SEND_QUEUE_MAX_BYTES = 256 * 1024;
 
 /** A request is large if its values total at least this size. */
 const LARGE_VALUE_BYTES = 16 * 1024;
@@ -73,8 +73,8 @@ export interface LinkOptions {
    * what the client has seen, for example after a restore. In that case the link's `mismatch` has
    * been set.
    */
-  admitsReply(reply: ClientReply, request: ClientRequest): boolean;
-  onLost(error: ConnectionError | null): void;
+  shouldAcceptReply(reply: ClientReply, request: ClientRequest): boolean;
+  onConnectionLost(error: ConnectionError | null): void;
 }
 
 /** A request in flight on one link. */
@@ -190,7 +190,7 @@ export class NodeLink {
     // update that revealed the mismatch.
     const inFlight = this.#requests
       .values()
-      .filter(({ sent, message }) => sent && isForStore(message));
+      .filter(({ sent, message }) => sent && isStoreRequest(message));
     for (const request of inFlight) this.#failWithMismatch(request, mismatch);
   }
 
@@ -198,7 +198,7 @@ export class NodeLink {
    * Reconnects to get an up-to-date hello message from the node. Does so only if the node runs an
    * earlier release, which sends no updates after the handshake.
    */
-  renewHello(): void {
+  refreshHello(): void {
     if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) this.reconnect();
   }
 
@@ -211,7 +211,7 @@ export class NodeLink {
    * Builds a timeout error, which records whether the endpoint accepts connections but stays
    * silent.
    */
-  timedOut(message: string): ConnectionError {
+  createTimeoutError(message: string): ConnectionError {
     const accepted =
       this.isConnected || this.#wasSocketAccepted || this.#dialing?.isAccepted() === true;
     const why = this.#dialing?.isResolving?.() === true ? ": its name is still being resolved" : "";
@@ -244,16 +244,16 @@ export class NodeLink {
     this.#lastRequestId += 1;
     const request = new LinkRequest(this, build(this.#lastRequestId), handlers);
     this.#requests.set(request.requestId, request);
-    if (this.#connection === null) this.warm();
+    if (this.#connection === null) this.startConnecting();
     else this.#transmit(this.#connection, request);
     return request;
   }
 
   /** Starts connecting, unless already connected or connecting. */
-  warm(): void {
+  startConnecting(): void {
     if (this.#connection !== null || this.#dialing !== null || this.#closed) return;
     const { endpoint, hello, keepAlive, dialer } = this.#options;
-    this.timing.dialed();
+    this.timing.onDialStarted();
     const dialing = dialer.dial({
       address: endpoint,
       hello,
@@ -265,7 +265,7 @@ export class NodeLink {
         onMessage: (message) => this.#receive(message),
         onBatchEnd: () => {
           this.#lastTimestampedType = null;
-          if (this.#isRenewingCredentials) this.#renewIfIdle();
+          if (this.#isRenewingCredentials) this.#renewCredentialsIfIdle();
           else if (this.#heldBackWrites.size > 0) this.#sendHeldBackWrites();
         },
         onDrain: () => this.#onDrain(),
@@ -305,7 +305,7 @@ export class NodeLink {
       return;
     }
     this.#connection = connection;
-    this.timing.connected();
+    this.timing.onConnected();
     this.#trace("connected", null);
     this.#isUnreachable = false;
     this.#wasEverConnected = true;
@@ -325,8 +325,8 @@ export class NodeLink {
     if (!(error instanceof ConnectionError)) throw error;
     if (becameUnreachable) this.#trace("unreachable", error);
     this.#wasSocketAccepted = error.accepted;
-    this.timing.notConnected(error);
-    this.#options.onLost(error);
+    this.timing.onDialFailed(error);
+    this.#options.onConnectionLost(error);
     this.#failAll(error);
   }
 
@@ -337,7 +337,7 @@ export class NodeLink {
     this.#mismatch = null;
     this.#isRenewingCredentials = false;
     if (this.#closed) return;
-    this.#options.onLost(error);
+    this.#options.onConnectionLost(error);
     const message = "the connection was closed";
     this.#failAll(error ?? new ConnectionError("closed", this.endpoint, { message }));
   }
@@ -356,7 +356,7 @@ export class NodeLink {
   #transmit(connection: Connection, request: LinkRequest): void {
     if (this.#isRenewingCredentials) return;
     const mismatch = this.#mismatch;
-    if (mismatch !== null && isForStore(request.message)) {
+    if (mismatch !== null && isStoreRequest(request.message)) {
       this.#options.stack.soon(() => this.#failWithMismatch(request, mismatch));
       return;
     }
@@ -380,7 +380,7 @@ export class NodeLink {
       // No copy is needed for sending: the client has already copied the caller's keys and values.
       else connection.sendShared(request.message);
       request.sent = true;
-      this.timing.sent(request.message);
+      this.timing.onRequestSent(request.message);
     } catch (error) {
       if (!(error instanceof EncodeError || error instanceof TypeError)) throw error;
       const code =
@@ -395,8 +395,8 @@ export class NodeLink {
 
   /** Whether a large write may be sent now. They are sent in order. */
   #maySendLargeWrite(connection: Connection, request: LinkRequest): boolean {
-    const [first = request] = this.#heldBackWrites;
-    if (!hasCapacity(connection) || first !== request) return false;
+    const [oldestHeldBack = request] = this.#heldBackWrites;
+    if (!hasCapacity(connection) || oldestHeldBack !== request) return false;
     if (!this.#options.holdsLeases()) return true;
     let bytes = 0;
     for (const { sent, message } of this.#requests.values()) {
@@ -481,15 +481,15 @@ export class NodeLink {
   }
 
   #deliver(requestId: RequestId, message: ClientReply): void {
-    this.timing.replied(requestId);
+    this.timing.onReply(requestId);
     // Replies to abandoned requests are dropped.
     const request = this.#requests.get(requestId);
     if (request === undefined) return;
-    if (!this.#options.admitsReply(message, request.message)) return;
+    if (!this.#options.shouldAcceptReply(message, request.message)) return;
     const { type } = request.message;
     if (message.type !== "ErrorReply") {
       if (this.#typesThatCausedRenewal.size > 0) this.#typesThatCausedRenewal.delete(type);
-    } else if (message.code === "unauthenticated" && this.#startRenewing(type)) {
+    } else if (message.code === "unauthenticated" && this.#tryStartCredentialRenewal(type)) {
       // The request stays pending. It fails when the connection is replaced, and is then retried.
       if (message.outcome === "notApplied") request.sent = false;
       else this.reconnect();
@@ -505,12 +505,12 @@ export class NodeLink {
     request.handlers.onReply(message);
   }
 
-  #startRenewing(type: ClientRequest["type"]): boolean {
-    const dialed = this.#lastDial;
+  #tryStartCredentialRenewal(type: ClientRequest["type"]): boolean {
+    const lastDial = this.#lastDial;
     const isRepeated = this.#typesThatCausedRenewal.has(type);
     this.#typesThatCausedRenewal.add(type);
     this.#isRenewingCredentials ||=
-      dialed !== null && this.#options.dialer.mayRenew(dialed, isRepeated);
+      lastDial !== null && this.#options.dialer.mayReconnectHelp(lastDial, isRepeated);
     return this.#isRenewingCredentials;
   }
 
@@ -518,7 +518,7 @@ export class NodeLink {
    * Reconnects with new credentials once no reply is outstanding, so that closing leaves no write
    * with an unknown outcome.
    */
-  #renewIfIdle(): void {
+  #renewCredentialsIfIdle(): void {
     // Do not wait for queries: they can block for a long time, and are safe to resend.
     const requests = this.#requests.values().filter(({ message }) => message.type !== "Query");
     if (!requests.some(({ sent, message }) => sent && !isStream(message.type))) this.reconnect();
@@ -534,6 +534,6 @@ function isStream(type: ClientRequest["type"]): boolean {
  * `onDrain` once the queue has drained.
  */
 function hasCapacity(connection: Connection): boolean {
-  if (connection.queuedBytes > UNWRITTEN_MAX_BYTES) connection.flush();
-  return connection.queuedBytes <= UNWRITTEN_MAX_BYTES;
+  if (connection.queuedBytes > SEND_QUEUE_MAX_BYTES) connection.flush();
+  return connection.queuedBytes <= SEND_QUEUE_MAX_BYTES;
 }

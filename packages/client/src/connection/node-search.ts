@@ -14,7 +14,7 @@ import { deniedError, denialCode } from "../security/denial.ts";
  * - `led`: a node that knows the leader.
  * - `any`: any node that answers.
  */
-export type NodeNeed = "leader" | "led" | "any";
+export type NodeRequirement = "leader" | "led" | "any";
 
 /**
  * Long poll: a node that is not the leader replies as soon as it is elected, or after this long.
@@ -63,16 +63,16 @@ const DENIED_PAUSE_MS = 500;
  * Attempts before a TLS rejection is final. A single endpoint may be a load balancer, whose next
  * connection may lead to a healthy node.
  */
-const BALANCER_TRIES = 3;
+const TLS_REJECTION_MAX_ATTEMPTS = 3;
 
 /** A request that waits for a node. */
 export interface Waiter {
-  readonly need: NodeNeed;
+  readonly need: NodeRequirement;
   /**
    * The endpoint at which the request has just failed. It is chosen again only if it is the leader,
    * or if no other node is reachable.
    */
-  readonly avoid: string | null;
+  readonly endpointToAvoid: string | null;
   onFound(endpoint: string): void;
   /** Called instead of `onFound` if the nodes refuse this client, or it refuses them. */
   onDenied(error: RequestError): void;
@@ -122,17 +122,17 @@ export class NodeSearch {
   }
 
   /** The latest result from each node in this search. */
-  answers(): Attempt[] {
+  completedAttempts(): Attempt[] {
     return this.#attemptLog.list();
   }
 
-  /** Like {@link answers}, plus the nodes that have not replied yet. */
-  attempts(): Attempt[] {
+  /** Like {@link completedAttempts}, plus the nodes that have not replied yet. */
+  allAttempts(): Attempt[] {
     const combinedLog = new AttemptLog();
-    combinedLog.merge(this.answers());
+    combinedLog.merge(this.completedAttempts());
     for (const [endpoint, probe] of this.#probes) {
       if (probe.request === null || combinedLog.has(endpoint)) continue;
-      const error = this.#nodes.link(endpoint).timedOut("no answer yet");
+      const error = this.#nodes.link(endpoint).createTimeoutError("no answer yet");
       combinedLog.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
     }
     return combinedLog.list();
@@ -166,13 +166,13 @@ export class NodeSearch {
    * Asks one node for its status. The first request is not a long poll, because even a follower's
    * immediate reply is useful: it may name the leader, and some waiters need no leader.
    */
-  #poll(endpoint: string, probe: Probe, poll: PollOptions = {}): void {
+  #poll(endpoint: string, probe: Probe, pollOptions: PollOptions = {}): void {
     const { stack } = this.#platform;
     const sentMs = stack.nowMs();
     probe.pollTimer = null;
     probe.request = this.#nodes
       .link(endpoint)
-      .request((requestId) => ({ type: "Status", requestId, ...poll }), {
+      .request((requestId) => ({ type: "Status", requestId, ...pollOptions }), {
         onReply: (reply) => {
           if (reply.type === "ErrorReply" && denialCode(new AnswerError(reply)) !== null) {
             this.#onPollFailure(endpoint, probe, new AnswerError(reply));
@@ -181,12 +181,12 @@ export class NodeSearch {
           probe.consecutiveDenials = 0;
           if (reply.type === "StatusReply") {
             this.#handleStatus(endpoint, reply.status);
-            this.#checkEndpoints();
+            this.#verifyClusterAndHandleDeferred();
             this.#reconnectIfUnusable(endpoint, reply.status);
           } else if (reply.type === "ErrorReply") {
             this.#logFailure(endpoint, new AnswerError(reply));
           }
-          const isFirst = poll.leadWaitMs === undefined;
+          const isFirst = pollOptions.leadWaitMs === undefined;
           const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - sentMs);
           this.#schedulePoll(endpoint, probe, pauseMs, { leadWaitMs: LONG_POLL_MS });
         },
@@ -196,10 +196,12 @@ export class NodeSearch {
 
   #onPollFailure(endpoint: string, probe: Probe, error: ConnectionError | AnswerError): void {
     this.#logFailure(endpoint, error);
-    const isTls = error instanceof ConnectionError && error.tlsFailure !== null;
+    const isTlsFailure = error instanceof ConnectionError && error.tlsFailure !== null;
     probe.consecutiveDenials = denialCode(error) === null ? 0 : probe.consecutiveDenials + 1;
     const mayReachOtherNode =
-      isTls && this.#probes.size === 1 && probe.consecutiveDenials < BALANCER_TRIES;
+      isTlsFailure &&
+      this.#probes.size === 1 &&
+      probe.consecutiveDenials < TLS_REJECTION_MAX_ATTEMPTS;
     const isRetryCostly =
       !mayReachOtherNode && (probe.consecutiveDenials > 0 || error.cause instanceof AnswerError);
     // Poll a failed node less often: it will not become leader soon, and each poll needs a new
@@ -210,20 +212,21 @@ export class NodeSearch {
       this.#pauseMs(isRetryCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS),
       {},
     );
-    const denied = !mayReachOtherNode && this.#isDenied() ? deniedError(this.answers()) : null;
+    const denialError =
+      !mayReachOtherNode && this.#isDenied() ? deniedError(this.completedAttempts()) : null;
     this.#deferredStatuses.delete(endpoint);
-    if (denied === null) this.#checkEndpoints();
-    else this.#failWaiters(denied);
+    if (denialError === null) this.#verifyClusterAndHandleDeferred();
+    else this.#failWaiters(denialError);
   }
 
   /**
    * Checks that all endpoints lead to one cluster, and then handles the deferred statuses. It runs
    * after every poll, so it needs no timer.
    */
-  #checkEndpoints(): void {
-    const refusal = this.#nodes.check.judge();
+  #verifyClusterAndHandleDeferred(): void {
+    const refusal = this.#nodes.sameClusterCheck.evaluate();
     if (refusal !== null) this.#failWaiters(refusal);
-    if (this.#nodes.check.isPending) return;
+    if (this.#nodes.sameClusterCheck.isPending) return;
     for (const [endpoint, status] of this.#deferredStatuses) {
       this.#deferredStatuses.delete(endpoint);
       if (this.#nodes.link(endpoint).isConnected) this.#handleStatus(endpoint, status);
@@ -250,21 +253,21 @@ export class NodeSearch {
     const mayServe = (endpoint: string): boolean =>
       this.#nodes.link(endpoint).isConnected || !this.#attemptLog.has(endpoint);
     if (nonDenying.length === endpoints.length || nonDenying.some(mayServe)) return false;
-    const down = nonDenying.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
-    const denying = endpoints.length - nonDenying.length;
-    return denying > down.length || this.#nodes.isMajority(denying);
+    const downEndpoints = nonDenying.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
+    const denyingCount = endpoints.length - nonDenying.length;
+    return denyingCount > downEndpoints.length || this.#nodes.isMajority(denyingCount);
   }
 
   /** The interval between polls, with jitter. */
   #pauseMs(minMs: number): number {
     const { stack, random } = this.#platform;
-    return Math.max(minMs, pauseAfter(stack.nowMs() - this.#startedAt)) * (1 + random());
+    return Math.max(minMs, phasePauseMs(stack.nowMs() - this.#startedAt)) * (1 + random());
   }
 
-  #schedulePoll(endpoint: string, probe: Probe, pauseMs: number, poll: PollOptions): void {
+  #schedulePoll(endpoint: string, probe: Probe, pauseMs: number, pollOptions: PollOptions): void {
     probe.request = null;
     if (this.#probes.get(endpoint) !== probe) return;
-    const send = (): void => this.#poll(endpoint, probe, poll);
+    const send = (): void => this.#poll(endpoint, probe, pollOptions);
     if (pauseMs > 0) probe.pollTimer = this.#platform.stack.after(pauseMs, send);
     else send();
   }
@@ -274,7 +277,7 @@ export class NodeSearch {
   }
 
   #handleStatus(endpoint: string, status: NodeStatus): void {
-    const refusal = this.#nodes.learn(endpoint, status)?.refusal;
+    const refusal = this.#nodes.learnFromStatus(endpoint, status)?.refusal;
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
@@ -284,7 +287,7 @@ export class NodeSearch {
       this.#logFailure(endpoint, hasNoData ? notLeaderError(status) : error);
       return;
     }
-    if (this.#nodes.check.isPending) {
+    if (this.#nodes.sameClusterCheck.isPending) {
       this.#deferredStatuses.set(endpoint, status);
       if (status.role !== "leader") this.#logFailure(endpoint, notLeaderError(status));
       this.#probeNewEndpoints();
@@ -301,7 +304,7 @@ export class NodeSearch {
     const mayHaveAlternative =
       this.#searchedMs() < CONNECT_GRACE_MS || this.#hasOtherConnection(endpoint);
     for (const waiter of this.#waiters) {
-      const isAvoided = mayHaveAlternative && waiter.avoid === endpoint;
+      const isAvoided = mayHaveAlternative && waiter.endpointToAvoid === endpoint;
       if (!isLeader && (isAvoided || !meetsNeed(waiter.need, status))) continue;
       this.#waiters.delete(waiter);
       waiter.onFound(endpoint);
@@ -315,7 +318,7 @@ export class NodeSearch {
    * serves neither reads nor watches. Behind a load balancer, a new connection is the only way to
    * reach another node.
    */
-  leaveIfStuck(endpoint: string, status: NodeStatus): void {
+  reconnectIfDiskStuck(endpoint: string, status: NodeStatus): void {
     if (status.role !== "leader" && status.storageState !== "ok") this.#reconnect(endpoint, status);
   }
 
@@ -326,7 +329,7 @@ export class NodeSearch {
   #reconnectIfUnusable(endpoint: string, status: NodeStatus): void {
     const isSearchOverdue = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
     if (isSearchOverdue) this.#reconnect(endpoint, status);
-    else this.leaveIfStuck(endpoint, status);
+    else this.reconnectIfDiskStuck(endpoint, status);
   }
 
   /**
@@ -354,7 +357,7 @@ export class NodeSearch {
 
   #shouldForward(status: NodeStatus): boolean {
     if (![...this.#waiters].some(({ need }) => need === "leader")) return false;
-    const leaderLink = this.#nodes.unreachedLeader(status);
+    const leaderLink = this.#nodes.disconnectedLeaderLink(status);
     if (leaderLink === null) return false;
     const searchedMs = this.#searchedMs();
     if (leaderLink.wasEverConnected || this.#nodes.leader !== null) {
@@ -364,13 +367,13 @@ export class NodeSearch {
   }
 }
 
-function pauseAfter(searchedMs: number): number {
+function phasePauseMs(searchedMs: number): number {
   if (searchedMs < BURST_PHASE_MS) return BURST_PAUSE_MS;
   return searchedMs < FAST_PHASE_MS ? FAST_PAUSE_MS : SLOW_PAUSE_MS;
 }
 
 /** Whether a node that is not the leader meets the need. */
-function meetsNeed(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
+function meetsNeed(need: NodeRequirement, { leaderId, nodeId }: NodeStatus): boolean {
   switch (need) {
     case "leader":
       return false;
@@ -385,27 +388,29 @@ function meetsNeed(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
 function notLeaderError(status: NodeStatus, isBehind = false): AnswerError {
   const { leaderId, members, role, nodeId, currentTerm, waiting } = status;
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
-  const knowsOther = leaderId !== null && leaderId !== nodeId;
+  const knowsOtherLeader = leaderId !== null && leaderId !== nodeId;
   const leaderMessage = isBehind
     ? `leads term ${currentTerm}, but has not reached the revision that this client has seen`
     : `is a stale leader of term ${currentTerm}`;
   const message =
     role === "leader"
       ? leaderMessage
-      : knowsOther
+      : knowsOtherLeader
         ? `follows ${leaderId} in term ${currentTerm}`
-        : (waiting?.text ?? describeLoss(status) ?? `knows no leader in term ${currentTerm}`);
+        : (waiting?.text ??
+          describeStorageLoss(status) ??
+          `knows no leader in term ${currentTerm}`);
   return new AnswerError({
     type: "ErrorReply",
     requestId: 0,
-    code: knowsOther ? "notLeader" : "noLeader",
+    code: knowsOtherLeader ? "notLeader" : "noLeader",
     outcome: "notApplied",
     message,
-    leaderId: knowsOther ? leaderId : null,
-    leaderAddress: knowsOther ? leaderAddress : null,
+    leaderId: knowsOtherLeader ? leaderId : null,
+    leaderAddress: knowsOtherLeader ? leaderAddress : null,
   });
 }
 
-function describeLoss({ storageLoss = null }: NodeStatus): string | null {
+function describeStorageLoss({ storageLoss = null }: NodeStatus): string | null {
   return storageLoss === null ? null : `has lost its files; ${LOST_FILES_REMEDY}`;
 }

@@ -43,7 +43,7 @@ export class PinnedLineage {
    * Why this lineage has ended, or null if it has not. It ends when the cluster is rebuilt or
    * restored, and everything that the client obtained from it is then invalid.
    */
-  endedBy: string | null = null;
+  endReason: string | null = null;
   #clusterId: ClusterId | null;
   #origin: OriginId | null = null;
   /**
@@ -86,16 +86,16 @@ export class PinnedLineage {
   }
 
   /** Whether no node has been accepted yet. */
-  get isOpen(): boolean {
+  get isUnpinned(): boolean {
     return this.#directories.size === 0;
   }
 
   /** Whether the client has seen neither an origin nor a revision. */
-  get isBlank(): boolean {
+  get hasNoOriginOrRevision(): boolean {
     return this.#origin === null && this.revision === 0;
   }
 
-  sawApplicationAt(index: number): void {
+  recordApplicationIndex(index: number): void {
     this.applicationIndex = Math.max(this.applicationIndex, index);
   }
 
@@ -103,7 +103,7 @@ export class PinnedLineage {
    * Forgets the accepted nodes, so that the client can pin another lineage. Call only while nothing
    * that the client has done depends on this one.
    */
-  reopen(clusterId: ClusterId | null = this.#clusterId): void {
+  unpin(clusterId: ClusterId | null = this.#clusterId): void {
     this.#clusterId = clusterId;
     this.#directories.clear();
     this.#knownIncarnations.clear();
@@ -119,12 +119,12 @@ export class PinnedLineage {
   }
 
   /**
-   * Whether there is proof that the node belongs to this lineage, given that {@link compare} found
-   * no mismatch. A matching cluster id is no proof, because it is only a name. If the client knows
-   * no origin, the node's hello must mention a data directory that the client already knows.
+   * Whether there is proof that the node belongs to this lineage, given that {@link findMismatch}
+   * found no mismatch. A matching cluster id is no proof, because it is only a name. If the client
+   * knows no origin, the node's hello must mention a data directory that the client already knows.
    */
-  recognizes(node: Hello): boolean {
-    if (this.isOpen || this.#origin !== null) return true;
+  isProvenToBelong(node: Hello): boolean {
+    if (this.isUnpinned || this.#origin !== null) return true;
     return directoriesKnownTo(node).some((known) => this.#knownIncarnations.has(known));
   }
 
@@ -135,7 +135,7 @@ export class PinnedLineage {
   }
 
   /** Returns how the node's hello contradicts this lineage, or null if it does not. */
-  compare(node: Hello): Mismatch | null {
+  findMismatch(node: Hello): Mismatch | null {
     const { from, clusterId, origin } = node;
     if (this.#clusterId !== null && clusterId !== this.#clusterId) {
       const message = `${from} belongs to cluster ${clusterId ?? "?"}, and this client to ${this.#clusterId}`;
@@ -152,10 +152,12 @@ export class PinnedLineage {
     return this.#compareDirectory(node) ?? this.#compareEpochs(node);
   }
 
-  /** Learns from a node for which {@link compare} found no mismatch. */
+  /** Learns from a node for which {@link findMismatch} found no mismatch. */
   accept(node: Hello): void {
     const { from, clusterId, origin, incarnation, bootNumber, bootId, epochs = [] } = node;
-    for (const former of node.replaces ?? []) this.#replacedLineages.add(`${clusterId}/${former}`);
+    for (const replacedOrigin of node.replaces ?? []) {
+      this.#replacedLineages.add(`${clusterId}/${replacedOrigin}`);
+    }
     this.#clusterId ??= clusterId;
     this.#origin ??= origin ?? null;
     if (this.#directories.get(from)?.bootId !== bootId) {
@@ -167,20 +169,20 @@ export class PinnedLineage {
   }
 
   /**
-   * Whether a reply of an accepted node belongs to this lineage. If not, {@link compare} refuses
+   * Whether a reply of an accepted node belongs to this lineage. If not, {@link findMismatch} refuses
    * the node from now on.
    * A node announces each epoch before it returns revisions from that epoch. Suppose that epoch 5
    * began at revision 100, and a node that has announced only epoch 4 returns revision 120. That
    * revision must be from a history that a rollback has discarded.
    */
   admitsReply(node: Hello, reply: object): boolean {
-    const last = lastNumberOf(node.epochs);
-    if (last >= lastNumberOf(this.#epochs)) return true;
+    const nodeLastEpoch = lastNumberOf(node.epochs);
+    if (nodeLastEpoch >= lastNumberOf(this.#epochs)) return true;
     const { revision = 0 } = reply as { readonly revision?: number };
-    const next = epochAt(this.#epochs, last + 1) ?? this.#epochs[0];
-    if (next === undefined || revision <= next.revision) return true;
+    const nextEpoch = epochAt(this.#epochs, nodeLastEpoch + 1) ?? this.#epochs[0];
+    if (nextEpoch === undefined || revision <= nextEpoch.revision) return true;
     if (!node.capabilities.includes(HISTORY_CAPABILITY)) return true;
-    this.#divergedAtEpoch.set(node.bootId, last);
+    this.#divergedAtEpoch.set(node.bootId, nodeLastEpoch);
     return false;
   }
 
@@ -233,18 +235,21 @@ export class PinnedLineage {
         `${from} has changes that were undone when the cluster went back to an earlier state`,
       );
     }
-    const ownLast = lastNumberOf(this.#epochs);
-    const common = Math.min(ownLast, lastNumberOf(epochs));
+    const clientLastEpoch = lastNumberOf(this.#epochs);
+    const lastCommonEpoch = Math.min(clientLastEpoch, lastNumberOf(epochs));
     const forkedMessage = `${from} has a lineage that went back to an earlier state, and lacks what this client has seen`;
-    if (common > 0) {
-      const [own, other] = [epochAt(this.#epochs, common), epochAt(epochs, common)];
+    if (lastCommonEpoch > 0) {
+      const [own, other] = [
+        epochAt(this.#epochs, lastCommonEpoch),
+        epochAt(epochs, lastCommonEpoch),
+      ];
       const tooFarApartMessage = `${from} and this client are more than ${EPOCHS_MAX} leaders apart, too far to compare their lineages`;
       if (own === undefined) return mismatch("unproven", tooFarApartMessage);
       if (other === undefined) return mismatch("foreign", tooFarApartMessage);
       if (own.id !== other.id) return mismatch("foreign", forkedMessage);
     }
-    const next = epochAt(epochs, ownLast + 1);
-    return next !== undefined && next.revision < this.revision
+    const nextEpoch = epochAt(epochs, clientLastEpoch + 1);
+    return nextEpoch !== undefined && nextEpoch.revision < this.revision
       ? mismatch("foreign", forkedMessage)
       : null;
   }

@@ -1,7 +1,7 @@
 import { deferred, type NetworkStack, type StackTimer } from "@quorate/wire/net";
 import type { SessionOperation } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
-import { afterLong, atDeadline } from "../runtime/long-timer.ts";
+import { setLongTimeout, atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type StartedCall, SharedCall } from "./shared-call.ts";
@@ -26,14 +26,14 @@ export interface SessionsOptions {
 }
 
 /** A write's session and serial number, by which the cluster deduplicates it (Diss. §6.3). */
-export interface Slot {
+export interface WriteSlot {
   readonly session: Session;
   readonly serial: number;
 }
 
 interface Waiter {
   readonly limits: () => RequestLimits;
-  readonly resolve: (slot: Slot) => void;
+  readonly resolve: (slot: WriteSlot) => void;
   readonly reject: (error: RequestError) => void;
 }
 
@@ -41,7 +41,7 @@ interface Waiter {
  * The number of serial numbers that a session may have in use at once. Nodes cache that many
  * results per session, until the client acknowledges them.
  */
-const WINDOW = 64;
+const SERIAL_WINDOW_SIZE = 64;
 
 /**
  * A node stops reading from a connection that has 512 pending requests. Six sessions allow 6 × 64 =
@@ -71,7 +71,7 @@ export class Sessions {
   readonly #options: SessionsOptions;
   /** The open sessions, oldest first. While writes are waiting, none of them has a free slot. */
   #openSessions: Session[] = [];
-  #opening: SharedCall<void> | null = null;
+  #pendingOpenCall: SharedCall<void> | null = null;
   readonly #waiters: Set<Waiter> = new Set();
   #isClosed = false;
 
@@ -80,8 +80,8 @@ export class Sessions {
   }
 
   /** Null if no open session has a free slot. */
-  tryTakeSlot(): Slot | null {
-    for (const session of this.#openSessions) if (session.hasFreeSlot) return session.take();
+  tryTakeSlot(): WriteSlot | null {
+    for (const session of this.#openSessions) if (session.hasFreeSlot) return session.takeSlot();
     return null;
   }
 
@@ -91,19 +91,19 @@ export class Sessions {
    * @throws RequestError if no session could be opened, all expired meanwhile (`sessionExpired`),
    *   or the write timed out or was canceled.
    */
-  async waitForSlot(limits: () => RequestLimits): Promise<Slot> {
-    if (this.#openSessions.length === 0) await this.#sharedOpening().wait(limits());
+  async waitForSlot(limits: () => RequestLimits): Promise<WriteSlot> {
+    if (this.#openSessions.length === 0) await this.#startOrJoinOpenCall().wait(limits());
     if (this.#openSessions.length === 0) {
       throw notSentError("sessionExpired", "the session expired");
     }
-    return await (this.tryTakeSlot() ?? this.#wait(limits));
+    return await (this.tryTakeSlot() ?? this.#queueForSlot(limits));
   }
 
   /**
    * Frees the slot of a finished or abandoned write. The cluster need not cache its result any
    * longer.
    */
-  release({ session, serial }: Slot): void {
+  release({ session, serial }: WriteSlot): void {
     session.releaseSerial(serial);
     if (this.#waiters.size > 0) this.#serveWaiters();
   }
@@ -133,9 +133,9 @@ export class Sessions {
     for (const session of this.#openSessions) this.forget(session);
   }
 
-  #wait(limits: () => RequestLimits): Promise<Slot> {
+  #queueForSlot(limits: () => RequestLimits): Promise<WriteSlot> {
     const { timeoutMs, signal } = limits();
-    const { promise, resolve, reject } = deferred<Slot>();
+    const { promise, resolve, reject } = deferred<WriteSlot>();
     const waiter: Waiter = { limits, resolve, reject };
     const fail = (code: "timeout" | "canceled", message: string): void => {
       if (this.#waiters.delete(waiter)) reject(notSentError(code, message));
@@ -147,7 +147,7 @@ export class Sessions {
     addAbortListener(signal, onAbort);
     this.#waiters.add(waiter);
     if (signal?.aborted === true) onAbort();
-    this.#openExtra();
+    this.#openExtraSession();
     return promise.finally(() => {
       timer.cancel();
       removeAbortListener(signal, onAbort);
@@ -168,29 +168,31 @@ export class Sessions {
     this.#waiters.clear();
   }
 
-  #openExtra(): void {
-    if (this.#openSessions.length >= SESSIONS_MAX || this.#opening?.isOver === false) return;
-    const [first] = this.#waiters;
-    if (first === undefined) return;
+  #openExtraSession(): void {
+    if (this.#openSessions.length >= SESSIONS_MAX || this.#pendingOpenCall?.isOver === false) {
+      return;
+    }
+    const [firstWaiter] = this.#waiters;
+    if (firstWaiter === undefined) return;
     // Use the first waiting write's timeout and signal. Otherwise this request could outlast the
     // write, and keep the process alive.
-    const { timeoutMs, signal } = first.limits();
-    this.#sharedOpening()
+    const { timeoutMs, signal } = firstWaiter.limits();
+    this.#startOrJoinOpenCall()
       .wait({ timeoutMs: Math.min(timeoutMs, EXTRA_OPEN_TIMEOUT_MS), signal })
       .then(
-        () => this.#openExtra(),
+        () => this.#openExtraSession(),
         () => undefined,
       );
   }
 
-  #sharedOpening(): SharedCall<void> {
-    if (this.#opening === null || this.#opening.isOver) {
+  #startOrJoinOpenCall(): SharedCall<void> {
+    if (this.#pendingOpenCall === null || this.#pendingOpenCall.isOver) {
       const { open, stack } = this.#options;
       const { call, promise } = open();
       const added = promise.then((opened) => this.#add(opened));
-      this.#opening = new SharedCall(stack, { call, promise: added });
+      this.#pendingOpenCall = new SharedCall(stack, { call, promise: added });
     }
-    return this.#opening;
+    return this.#pendingOpenCall;
   }
 
   #add({ sessionId, ttlMs, coversCommands = false }: OpenedSession): void {
@@ -231,9 +233,9 @@ export class Session {
   readonly sessionId: number;
   /**
    * Whether each write in the window is in flight, indexed by its serial number modulo
-   * {@link WINDOW}.
+   * {@link SERIAL_WINDOW_SIZE}.
    */
-  readonly #isOutstanding = new Uint8Array(WINDOW);
+  readonly #isOutstanding = new Uint8Array(SERIAL_WINDOW_SIZE);
   #timer: StackTimer | null = null;
   #lastSerial = 0;
   #ackedBelow = 1;
@@ -243,7 +245,7 @@ export class Session {
   }
 
   get hasFreeSlot(): boolean {
-    return this.#lastSerial + 1 < this.#ackedBelow + WINDOW;
+    return this.#lastSerial + 1 < this.#ackedBelow + SERIAL_WINDOW_SIZE;
   }
 
   /**
@@ -255,10 +257,10 @@ export class Session {
     intervalMs: number,
     onInterval: (wasUsed: boolean) => void,
   ): void {
-    const firstUnanswered = this.#ackedBelow;
-    this.#timer = afterLong(stack, intervalMs, () => {
+    const firstUnansweredSerial = this.#ackedBelow;
+    this.#timer = setLongTimeout(stack, intervalMs, () => {
       this.startKeepAlive(stack, intervalMs, onInterval);
-      onInterval(this.#lastSerial >= firstUnanswered);
+      onInterval(this.#lastSerial >= firstUnansweredSerial);
     });
     this.#timer.unref();
   }
@@ -268,9 +270,9 @@ export class Session {
   }
 
   /** Requires {@link hasFreeSlot}. */
-  take(): Slot {
+  takeSlot(): WriteSlot {
     this.#lastSerial += 1;
-    this.#isOutstanding[this.#lastSerial % WINDOW] = 1;
+    this.#isOutstanding[this.#lastSerial % SERIAL_WINDOW_SIZE] = 1;
     return { session: this, serial: this.#lastSerial };
   }
 
@@ -279,10 +281,10 @@ export class Session {
   }
 
   releaseSerial(serial: number): void {
-    this.#isOutstanding[serial % WINDOW] = 0;
+    this.#isOutstanding[serial % SERIAL_WINDOW_SIZE] = 0;
     while (
       this.#ackedBelow <= this.#lastSerial &&
-      this.#isOutstanding[this.#ackedBelow % WINDOW] === 0
+      this.#isOutstanding[this.#ackedBelow % SERIAL_WINDOW_SIZE] === 0
     ) {
       this.#ackedBelow += 1;
     }

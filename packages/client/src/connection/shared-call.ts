@@ -44,7 +44,7 @@ export class SharedCall<Result> {
     const { promise: gaveUp, reject } = deferred<never>();
     const onAbort = (): void => reject(canceledError());
     const timer = atExtendableDeadline(this.#stack, timeoutMs, () =>
-      reject(call.overdue(timeoutMs())),
+      reject(call.timeoutError(timeoutMs())),
     );
     addAbortListener(signal, onAbort);
     if (signal?.aborted === true) onAbort();

@@ -34,7 +34,7 @@ export async function surveyNodes(
     });
     try {
       const status = await calls.call(0, limits, { ...request, pinnedTo: endpoint });
-      nodes.learn(endpoint, status);
+      nodes.learnFromStatus(endpoint, status);
       statuses.set(endpoint, status);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
@@ -46,7 +46,7 @@ export async function surveyNodes(
   await Promise.all(
     nodes.endpoints.filter((endpoint) => !initialEndpoints.includes(endpoint)).map(fetchStatus),
   );
-  const mixedClustersError = nodes.check.judge(true);
+  const mixedClustersError = nodes.sameClusterCheck.evaluate(true);
   if (mixedClustersError !== null) throw mixedClustersError;
   const ownClusterStatuses = [...statuses].filter(
     ([endpoint]) => nodes.link(endpoint).mismatch === null,

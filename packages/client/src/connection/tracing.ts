@@ -53,19 +53,23 @@ export interface ConnectionMessage {
   readonly code: ConnectionErrorKind | null;
 }
 
-const START = channel("quorate:request:start");
-const RETRY = channel("quorate:request:retry");
-const END = channel("quorate:request:end");
-const CONNECTION = channel("quorate:connection");
+const REQUEST_START_CHANNEL = channel("quorate:request:start");
+const REQUEST_RETRY_CHANNEL = channel("quorate:request:retry");
+const REQUEST_END_CHANNEL = channel("quorate:request:end");
+const CONNECTION_CHANNEL = channel("quorate:connection");
 
 /** Whether a request that starts now needs a {@link RequestTrace}. */
-export function isTraced(): boolean {
-  return START.hasSubscribers || END.hasSubscribers || RETRY.hasSubscribers;
+export function hasRequestSubscribers(): boolean {
+  return (
+    REQUEST_START_CHANNEL.hasSubscribers ||
+    REQUEST_END_CHANNEL.hasSubscribers ||
+    REQUEST_RETRY_CHANNEL.hasSubscribers
+  );
 }
 
 /** Publishes the messages of one request, in the async context that created it. */
 export class RequestTrace {
-  readonly #scope = new AsyncResource("QuorateRequest");
+  readonly #asyncResource = new AsyncResource("QuorateRequest");
   readonly #request: RequestStartMessage["request"];
   readonly #stack: NetworkStack;
   readonly #startMs: number;
@@ -74,12 +78,12 @@ export class RequestTrace {
     this.#request = Object.freeze({ operation });
     this.#stack = stack;
     this.#startMs = stack.nowMs();
-    publish(START, { request: this.#request } satisfies RequestStartMessage);
+    publish(REQUEST_START_CHANNEL, { request: this.#request } satisfies RequestStartMessage);
   }
 
   retry(endpoint: string, code: RequestRetryMessage["code"]): void {
     const message: RequestRetryMessage = { request: this.#request, endpoint, code };
-    this.#scope.runInAsyncScope(publish, null, RETRY, message);
+    this.#asyncResource.runInAsyncScope(publish, null, REQUEST_RETRY_CHANNEL, message);
   }
 
   succeeded(): void {
@@ -99,7 +103,7 @@ export class RequestTrace {
   #end(error: RequestEndMessage["error"]): void {
     const durationMs = this.#stack.nowMs() - this.#startMs;
     const message: RequestEndMessage = { request: this.#request, durationMs, error };
-    this.#scope.runInAsyncScope(publish, null, END, message);
+    this.#asyncResource.runInAsyncScope(publish, null, REQUEST_END_CHANNEL, message);
   }
 }
 
@@ -109,15 +113,17 @@ export function traceConnection(
   state: ConnectionMessage["state"],
   code: ConnectionMessage["code"],
 ): void {
-  if (!CONNECTION.hasSubscribers) return;
-  publish(CONNECTION, { clientName, endpoint, state, code } satisfies ConnectionMessage);
+  if (!CONNECTION_CHANNEL.hasSubscribers) return;
+  publish(CONNECTION_CHANNEL, { clientName, endpoint, state, code } satisfies ConnectionMessage);
 }
 
 /**
  * Publishes in a microtask, so that a subscriber that calls the client cannot re-enter it in the
  * middle of a state change.
  */
-function publish(to: Channel, message: object): void {
-  if (!to.hasSubscribers) return;
-  void Promise.resolve(Object.freeze(message)).then((sent) => to.publish(sent));
+function publish(targetChannel: Channel, message: object): void {
+  if (!targetChannel.hasSubscribers) return;
+  void Promise.resolve(Object.freeze(message)).then((frozenMessage) =>
+    targetChannel.publish(frozenMessage),
+  );
 }

@@ -15,7 +15,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 
 /** The longest name of a lock or election. A key adds a slash and a lease id of up to 16 digits. */
 const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
-const PAGE_KEYS = 500;
+const KEYS_PER_PAGE = 500;
 /** Matches the leading hexadecimal digits of a key's suffix, up to the 16 that a lease id can have. */
 const LEADING_HEX_DIGITS = /^[0-9a-f]{0,16}/u;
 
@@ -50,7 +50,7 @@ export class Contenders {
     return Buffer.concat([this.#prefix, Buffer.from(leaseId, "latin1")]);
   }
 
-  has({ key, lease }: StoredRecord): boolean {
+  isContender({ key, lease }: StoredRecord): boolean {
     return lease !== null && this.keyOf(lease).equals(key);
   }
 
@@ -73,13 +73,16 @@ export class Contenders {
     let { from }: { from: Uint8Array | null } = this.range;
     let revision = 0;
     while (from !== null) {
-      const page = reads.range({ ...this.range, from }, { ...options, revision, limit: PAGE_KEYS });
+      const page = reads.range(
+        { ...this.range, from },
+        { ...options, revision, limit: KEYS_PER_PAGE },
+      );
       let count = 0;
       from = null;
       for await (const record of page) {
-        if (this.has(record)) contenders.push(record);
+        if (this.isContender(record)) contenders.push(record);
         count += 1;
-        if (count === PAGE_KEYS) from = this.#nextPossibleKey(record.key);
+        if (count === KEYS_PER_PAGE) from = this.#nextPossibleKey(record.key);
       }
       ({ revision } = page);
     }
@@ -92,19 +95,19 @@ export class Contenders {
    * `name/2026-…` take only one request.
    */
   #nextPossibleKey(key: Uint8Array): Uint8Array {
-    const rest = Buffer.from(key).toString("latin1", this.#prefix.length);
-    const digits = LEADING_HEX_DIGITS.exec(rest)?.[0] ?? "";
-    if (digits.length === rest.length) return this.keyOf(`${digits}0`);
-    const nextCharacter = rest.charAt(digits.length);
+    const suffix = Buffer.from(key).toString("latin1", this.#prefix.length);
+    const digits = LEADING_HEX_DIGITS.exec(suffix)?.[0] ?? "";
+    if (digits.length === suffix.length) return this.keyOf(`${digits}0`);
+    const nextCharacter = suffix.charAt(digits.length);
     if (digits.length === 16 || nextCharacter > "f") {
-      return this.keyOf(`${digits.slice(0, -1)}${successorOf(digits)}`);
+      return this.keyOf(`${digits.slice(0, -1)}${successorOfLastDigit(digits)}`);
     }
     return this.keyOf(`${digits}${nextCharacter < "0" ? "0" : "a"}`);
   }
 }
 
 /** The character whose code follows that of the last digit: "c" for "1b". */
-function successorOf(digits: string): string {
+function successorOfLastDigit(digits: string): string {
   return String.fromCodePoint((digits.codePointAt(digits.length - 1) ?? 0) + 1);
 }
 

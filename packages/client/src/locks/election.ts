@@ -1,8 +1,8 @@
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { LOCK_RULES } from "../arguments/foreign-options.ts";
+import { LOCK_OPTION_RULES } from "../arguments/foreign-options.ts";
 import {
-  LIMIT_OPTIONS,
+  CANCELLATION_OPTION_NAMES,
   listenerOption,
   PassedOptions,
   REQUEST_OPTIONS,
@@ -17,10 +17,10 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import { acquire, type Holder, type ClientDependencies } from "./holder.ts";
 import type { HolderLease } from "./holder-lease.ts";
 import type { Writes } from "../store/writes.ts";
-import { limitsLeft } from "../store/call-scope.ts";
-import { DENIED_MAX_MS, denialPause } from "../connection/denial-pause.ts";
+import { trackRemainingLimits } from "../store/call-scope.ts";
+import { ACCESS_DENIED_RETRY_MAX_MS, waitAfterAccessDenied } from "../connection/denial-pause.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
-import { LoopStream } from "../runtime/loop-stream.ts";
+import { CancellableIterator } from "../runtime/loop-stream.ts";
 import { isDenied } from "../security/denial.ts";
 import type { WatchOptions } from "../store/watch-options.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -62,13 +62,13 @@ export async function campaign(
   value: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Leadership> {
-  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_RULES);
+  const passedOptions = new PassedOptions(options, LOCK_OPTIONS, LOCK_OPTION_RULES);
   const holder = await acquire(deps, {
     kind: "leadership",
     name: keyArgument(name),
     value: valueArgument(value),
-    ttlMs: readLenientTtl(passed),
-    limits: passed.limits(Infinity),
+    ttlMs: readLenientTtl(passedOptions),
+    limits: passedOptions.limits(Infinity),
   });
   return new HeldLeadership(deps.writes, holder);
 }
@@ -121,7 +121,7 @@ export async function getLeader(
   options: OrDefault<RequestOptions>,
 ): Promise<StoredRecord | null> {
   const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
-  const remainingLimits = limitsLeft(calls.context.platform.stack, limits);
+  const remainingLimits = trackRemainingLimits(calls.context.platform.stack, limits);
   const { leader } = await readLeader(reads, new Contenders(name), {
     ...options,
     // Each read gets the time that remains of the timeout.
@@ -139,14 +139,14 @@ async function readLeader(
 ): Promise<{ readonly leader: StoredRecord | null; readonly revision: number }> {
   for (;;) {
     const { contenders, revision } = await election.read(reads, options);
-    const [first] = contenders;
-    if (first === undefined) return { leader: null, revision };
+    const [oldestCandidate] = contenders;
+    if (oldestCandidate === undefined) return { leader: null, revision };
     // Candidates are ordered by create revision, so no new candidate can overtake the first. If the
     // first candidate's key still exists in this second read, it is still the leader.
-    const current = await reads.list(first.key, options);
-    const [leader] = current.kvs;
-    if (leader?.createRevision === first.createRevision && election.has(leader)) {
-      return { leader, revision: current.revision };
+    const secondRead = await reads.list(oldestCandidate.key, options);
+    const [leader] = secondRead.kvs;
+    if (leader?.createRevision === oldestCandidate.createRevision && election.isContender(leader)) {
+      return { leader, revision: secondRead.revision };
     }
   }
 }
@@ -155,16 +155,16 @@ async function readLeader(
  * Yields the current leader, then each new value and each new leader. Yields nothing while there is
  * no leader.
  */
-export class ElectionObserver extends LoopStream<StoredRecord> {
+export class ElectionObserver extends CancellableIterator<StoredRecord> {
   readonly #deps: ClientDependencies;
   readonly #election: Contenders;
   readonly #onDisconnect: (error: RequestError) => void;
-  #yieldedRevision = 0;
+  #lastYieldedRevision = 0;
   /**
    * Whether the first read has succeeded. Before that, a permission error is thrown at once, like
    * that of any other request. Afterwards it is retried for a while.
    */
-  #hasStarted = false;
+  #hasFirstReadSucceeded = false;
   #deniedSinceMs: number | null = null;
 
   constructor(
@@ -172,9 +172,12 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     name: ByteSource,
     options: OrDefault<Pick<WatchOptions, "signal" | "onDisconnect">>,
   ) {
-    const passed = new PassedOptions(options, [...LIMIT_OPTIONS, "onDisconnect"]);
-    super(passed.limits(Infinity).signal);
-    this.#onDisconnect = listenerOption(passed, "onDisconnect");
+    const passedOptions = new PassedOptions(options, [
+      ...CANCELLATION_OPTION_NAMES,
+      "onDisconnect",
+    ]);
+    super(passedOptions.limits(Infinity).signal);
+    this.#onDisconnect = listenerOption(passedOptions, "onDisconnect");
     this.#deps = deps;
     this.#election = new Contenders(name);
   }
@@ -184,16 +187,16 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     const { lineage } = context.nodes;
     for (;;) {
       try {
-        yield* this.#follow(lineage, signal);
+        yield* this.#followCurrentLeader(lineage, signal);
       } catch (error) {
         // After a compaction, read the leader again.
         if (isCompacted(error)) continue;
-        if (!isDenied(error) || !this.#hasStarted) throw error;
+        if (!isDenied(error) || !this.#hasFirstReadSucceeded) throw error;
         const nowMs = context.platform.stack.nowMs();
         this.#deniedSinceMs ??= nowMs;
-        if (nowMs - this.#deniedSinceMs >= DENIED_MAX_MS) throw error;
+        if (nowMs - this.#deniedSinceMs >= ACCESS_DENIED_RETRY_MAX_MS) throw error;
         this.#onDisconnect(error);
-        await denialPause(context, signal);
+        await waitAfterAccessDenied(context, signal);
       }
     }
   }
@@ -201,25 +204,25 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   /**
    * Yields the current leader's values, and returns when the leader may have changed. Throws
    * `historyChanged` if the cluster has been restored or recovered since the observer started.
-   * `lineage.endedBy` tells whether that has happened.
+   * `lineage.endReason` tells whether that has happened.
    */
-  async *#follow(
+  async *#followCurrentLeader(
     lineage: PinnedLineage,
     signal: AbortSignal,
   ): AsyncGenerator<StoredRecord, undefined> {
     const { calls, reads, watches } = this.#deps;
     const election = this.#election;
     const throwIfHistoryChanged = (): void => {
-      if (lineage.endedBy === null) return;
-      throw calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
+      if (lineage.endReason === null) return;
+      throw calls.takeUnreportedHistoryError() ?? historyChangedError(lineage.endReason);
     };
     const { leader, revision } = await readLeader(reads, election, { timeoutMs: Infinity, signal });
     throwIfHistoryChanged();
-    this.#hasStarted = true;
+    this.#hasFirstReadSucceeded = true;
     // Compare with `!==`, not `>`. A new leader wrote its value when it became a candidate, so its
     // revision may be lower than that of the previous leader's last update.
-    if (leader !== null && leader.modRevision !== this.#yieldedRevision) {
-      this.#yieldedRevision = leader.modRevision;
+    if (leader !== null && leader.modRevision !== this.#lastYieldedRevision) {
+      this.#lastYieldedRevision = leader.modRevision;
       yield leader;
     }
     throwIfHistoryChanged();
@@ -235,10 +238,10 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     for await (const { events } of watch) {
       // Return if the leader may have changed: either there was no leader and a candidate has
       // appeared, or the leader's key has left the election.
-      if (events.some(({ kv }) => election.has(kv) === (leader === null))) return;
+      if (events.some(({ kv }) => election.isContender(kv) === (leader === null))) return;
       if (leader === null) continue;
       for (const { kv } of events) {
-        this.#yieldedRevision = kv.modRevision;
+        this.#lastYieldedRevision = kv.modRevision;
         yield kv;
       }
     }

@@ -33,7 +33,7 @@ interface LeaseDependencies {
   readonly leases: LeaseCalls;
 }
 
-interface Spare {
+interface SpareLease {
   readonly ttlMs: number;
   readonly lease: ClientLease;
   readonly timer: StackTimer;
@@ -42,19 +42,19 @@ interface Spare {
 /** One client's pool of leases from released locks. They have no keys attached. */
 class SpareLeases {
   readonly #calls: ClientCalls;
-  readonly #spares = new Set<Spare>();
-  #releasedAtMs = -Infinity;
+  readonly #spares = new Set<SpareLease>();
+  #lastReleaseAtMs = -Infinity;
 
   constructor(calls: ClientCalls) {
     this.#calls = calls;
   }
 
-  get wasRecentlyReleased(): boolean {
-    return this.#calls.context.platform.stack.nowMs() - this.#releasedAtMs < REUSE_WINDOW_MS;
+  get wasLockRecentlyReleased(): boolean {
+    return this.#calls.context.platform.stack.nowMs() - this.#lastReleaseAtMs < REUSE_WINDOW_MS;
   }
 
   recordRelease(): void {
-    this.#releasedAtMs = this.#calls.context.platform.stack.nowMs();
+    this.#lastReleaseAtMs = this.#calls.context.platform.stack.nowMs();
   }
 
   /** `ttlMs` is the TTL that was asked for, which the cluster may have raised. */
@@ -108,9 +108,9 @@ export class HolderLease {
   ): Promise<HolderLease> {
     const spares = sparesByClient.get(deps) ?? new SpareLeases(deps.calls);
     sparesByClient.set(deps, spares);
-    const { wasRecentlyReleased } = spares;
+    const { wasLockRecentlyReleased } = spares;
     const lease = spares.take(ttlMs) ?? (await deps.leases.grant(ttlMs, options));
-    return new HolderLease(deps, { spares, lease, ttlMs, wasRecentlyReleased });
+    return new HolderLease(deps, { spares, lease, ttlMs, wasLockRecentlyReleased });
   }
 
   private constructor(
@@ -119,7 +119,7 @@ export class HolderLease {
       spares: SpareLeases;
       lease: ClientLease;
       ttlMs: number;
-      wasRecentlyReleased: boolean;
+      wasLockRecentlyReleased: boolean;
     },
   ) {
     this.id = options.lease.id;
@@ -127,7 +127,7 @@ export class HolderLease {
     this.#spares = options.spares;
     this.#lease = options.lease;
     this.#ttlMs = options.ttlMs;
-    this.#mayReuse = options.wasRecentlyReleased;
+    this.#mayReuse = options.wasLockRecentlyReleased;
     const { signal } = options.lease;
     if (signal.aborted) this.#onLeaseEnd();
     else addAbortListener(signal, this.#onLeaseEnd);
@@ -185,11 +185,13 @@ export class HolderLease {
   /** Releases the lock, whose key is `key`. If this fails, the lease is no longer kept alive. */
   release(key: Uint8Array, options: OrDefault<RequestOptions> = {}): Promise<void> {
     if (this.#releasePromise !== null) return this.#releasePromise;
-    const isReused = this.#mayReuse && !this.signal.aborted;
+    const willReuseLease = this.#mayReuse && !this.signal.aborted;
     const reason = leaseLostError(
       `the key ${Buffer.from(key).toString()} was released by this client`,
     );
-    const request = isReused ? this.#releaseForReuse(key, options, reason) : this.revoke(options);
+    const request = willReuseLease
+      ? this.#releaseForReuse(key, options, reason)
+      : this.revoke(options);
     const released = request.then(
       () => this.#spares.recordRelease(),
       (error: unknown) => {

@@ -9,7 +9,7 @@ import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
 import { denialCode } from "../security/denial.ts";
-import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
+import { trackRemainingLimits, toRequestOptions } from "../store/call-scope.ts";
 import { Contenders } from "./contenders.ts";
 import { leaseLostError } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
@@ -75,7 +75,7 @@ interface Attempt {
 
 type AttemptBody<Result> = (attempt: Attempt, lease: HolderLease) => Promise<Result>;
 
-const FINAL_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "historyChanged"]);
+const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "historyChanged"]);
 
 /**
  * The delay before a holder watches its own key for deletion, so that a briefly held lock needs no
@@ -109,7 +109,7 @@ export async function tryAcquire(
   deps: ClientDependencies,
   options: AcquireOptions,
 ): Promise<Holder | null> {
-  const remainingLimits = limitsLeft(deps.calls.context.platform.stack, options.limits);
+  const remainingLimits = trackRemainingLimits(deps.calls.context.platform.stack, options.limits);
   // Read first, so that polling a held lock causes no writes.
   const initialQueue = await WaitQueue.read(
     deps.reads,
@@ -157,7 +157,7 @@ async function contend<Result>(
   const contenders = new Contenders(options.name);
   const admission = toAdmissionRule(options);
   const endMs = stack.nowMs() + limits.timeoutMs;
-  const remainingLimits = limitsLeft(stack, limits);
+  const remainingLimits = trackRemainingLimits(stack, limits);
   for (let retry = 1; ; retry++) {
     let lease: HolderLease | null = null;
     try {
@@ -199,21 +199,21 @@ async function runWithLimits<Result>(
   body: AttemptBody<Result>,
 ): Promise<Result> {
   const { stack } = attempt.deps.calls.context.platform;
-  const waiting = new JoinedSignal(signal, lease.signal);
+  const waitController = new JoinedSignal(signal, lease.signal);
   const timer = atDeadline(stack, timeoutMs, () =>
-    waiting.abort(acquireTimeoutError(attempt.options)),
+    waitController.abort(acquireTimeoutError(attempt.options)),
   );
   try {
     return await body(
-      { ...attempt, limits: { timeoutMs: Infinity, signal: waiting.signal } },
+      { ...attempt, limits: { timeoutMs: Infinity, signal: waitController.signal } },
       lease,
     );
   } catch (error) {
-    const { reason } = waiting.signal as { readonly reason: unknown };
+    const { reason } = waitController.signal as { readonly reason: unknown };
     throw reason instanceof RequestError ? reason : error;
   } finally {
     timer.cancel();
-    waiting.release();
+    waitController.release();
   }
 }
 
@@ -224,7 +224,7 @@ async function runWithLimits<Result>(
 function isOutageError(error: unknown, lease: HolderLease | null): error is RequestError {
   if (!(error instanceof RequestError)) return false;
   if (error.code === "leaseNotFound") return lease?.hasTimedOut === true;
-  if (FINAL_CODES.has(error.code) || denialCode(error) !== null) return false;
+  if (NON_RETRYABLE_CODES.has(error.code) || denialCode(error) !== null) return false;
   return error.outcome === "unknown" || error.code === "unreachable" || error.code === "noLeader";
 }
 
@@ -233,7 +233,7 @@ function isOutageError(error: unknown, lease: HolderLease | null): error is Requ
  * from a lock that was never released.
  */
 function acquireTimeoutError(options: AcquireOptions, cause?: RequestError): RequestError {
-  const timeoutMessage = `${describeHolder(options)} was not acquired within ${options.limits.timeoutMs} ms`;
+  const timeoutMessage = `${describeAcquireTarget(options)} was not acquired within ${options.limits.timeoutMs} ms`;
   if (cause === undefined) {
     return new RequestError("timeout", "notApplied", { message: timeoutMessage });
   }
@@ -253,7 +253,7 @@ function acquireTimeoutError(options: AcquireOptions, cause?: RequestError): Req
 function explainDenied(error: unknown, options: AcquireOptions): unknown {
   if (!(error instanceof RequestError) || error.code !== "permissionDenied") return error;
   const prefix = `"${Buffer.from(options.name).toString()}/"`;
-  const message = `${describeHolder(options)} needs readwrite permission on the prefix ${prefix}: ${error.message}`;
+  const message = `${describeAcquireTarget(options)} needs readwrite permission on the prefix ${prefix}: ${error.message}`;
   return new RequestError(error.code, error.outcome, { message, cause: error });
 }
 
@@ -281,7 +281,7 @@ function scheduleKeyMonitor(deps: ClientDependencies, holder: Holder, seenRevisi
  * the lease for a later acquisition would recreate the same key. The application may rely on the
  * key never reappearing, so this also prevents that reuse.
  */
-export function revealKey({ key, lease }: Holder): Uint8Array {
+export function exposeKeyAndPreventLeaseReuse({ key, lease }: Holder): Uint8Array {
   lease.preventReuse();
   return key;
 }
@@ -290,17 +290,17 @@ function requireAdmitted({ options }: Attempt, holder: Holder, result: WaitResul
   if (result.kind === "disagrees") throw limitMismatchError(options, result.conflictingValue);
   if (result.kind === "admitted" && !holder.lease.signal.aborted) return holder;
   throw leaseLostError(
-    `this client's lease ended, or its key was deleted, while it waited for ${describeHolder(options)}`,
+    `this client's lease ended, or its key was deleted, while it waited for ${describeAcquireTarget(options)}`,
   );
 }
 
 function toAdmissionRule({ limit, value }: AcquireOptions): AdmissionRule {
-  if (limit === undefined) return { limit: 1, value: null };
-  return { limit, value: Buffer.from(value).toString("latin1") };
+  if (limit === undefined) return { limit: 1, encodedLimit: null };
+  return { limit, encodedLimit: Buffer.from(value).toString("latin1") };
 }
 
 /** The value of a semaphore's keys. */
-export function limitValue(limit: number): Uint8Array {
+export function encodeSemaphoreLimit(limit: number): Uint8Array {
   return Buffer.from(`{"limit":${limit}}`);
 }
 
@@ -318,7 +318,7 @@ function limitMismatchError(
   return new RequestError("conditionFailed", "notApplied", { message });
 }
 
-export function describeHolder({ kind, name }: AcquireOptions): string {
+export function describeAcquireTarget({ kind, name }: AcquireOptions): string {
   const quoted = `"${Buffer.from(name).toString()}"`;
   if (kind === "permit") return `a permit of the semaphore ${quoted}`;
   return kind === "lock" ? `the lock ${quoted}` : `leadership of ${quoted}`;

@@ -1,11 +1,11 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { LOCK_RULES } from "../arguments/foreign-options.ts";
-import { LIMIT_OPTIONS, PassedOptions } from "../arguments/options-argument.ts";
+import { LOCK_OPTION_RULES } from "../arguments/foreign-options.ts";
+import { CANCELLATION_OPTION_NAMES, PassedOptions } from "../arguments/options-argument.ts";
 import { makePrintable } from "../runtime/printable.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
 import {
-  revealKey,
+  exposeKeyAndPreventLeaseReuse,
   acquire,
   tryAcquire,
   type Holder,
@@ -58,8 +58,8 @@ export interface Lock extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-const TTL_MS = 10_000;
-export const LOCK_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "ttlMs"];
+const DEFAULT_TTL_MS = 10_000;
+export const LOCK_OPTIONS: readonly string[] = [...CANCELLATION_OPTION_NAMES, "ttlMs"];
 const EMPTY_VALUE: Uint8Array = new Uint8Array(0);
 
 /** Resolves when this client holds the lock. */
@@ -90,30 +90,30 @@ export async function tryLock(
 export function parseLockOptions(
   name: ByteSource,
   options: OrDefault<LockOptions>,
-  timeoutMs: number,
-  readTtl: typeof readLenientTtl = readStrictTtl,
+  defaultTimeoutMs: number,
+  readTtl: typeof readLenientTtl = readTtlRejectingTooShort,
 ): AcquireOptions {
-  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_RULES);
+  const passedOptions = new PassedOptions(options, LOCK_OPTIONS, LOCK_OPTION_RULES);
   return {
     kind: "lock",
     name: keyArgument(name),
     value: EMPTY_VALUE,
-    ttlMs: readTtl(passed),
-    limits: passed.limits(timeoutMs),
+    ttlMs: readTtl(passedOptions),
+    limits: passedOptions.limits(defaultTimeoutMs),
   };
 }
 
 /** Rejects a TTL below the minimum lease TTL. */
-export function readStrictTtl(passed: PassedOptions): number {
-  return ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
+export function readTtlRejectingTooShort(passedOptions: PassedOptions): number {
+  return ttlArgument(passedOptions.get("ttlMs")) ?? DEFAULT_TTL_MS;
 }
 
 /**
  * Reads the TTL, and accepts one below the minimum lease TTL. `lock` and `campaign` use this to
  * stay compatible with release 0.1, which accepted such values.
  */
-export function readLenientTtl(passed: PassedOptions): number {
-  return passed.count("ttlMs", 1) ?? TTL_MS;
+export function readLenientTtl(passedOptions: PassedOptions): number {
+  return passedOptions.integer("ttlMs", 1) ?? DEFAULT_TTL_MS;
 }
 
 export class HeldLock implements Lock {
@@ -124,7 +124,10 @@ export class HeldLock implements Lock {
   constructor(holder: Holder) {
     this.#holder = holder;
     // `key` is an own property, as in release 0.1, so that `{ ...lock }` copies it.
-    Object.defineProperty(this, "key", { enumerable: true, get: () => revealKey(holder) });
+    Object.defineProperty(this, "key", {
+      enumerable: true,
+      get: () => exposeKeyAndPreventLeaseReuse(holder),
+    });
     this.token = holder.token;
   }
 

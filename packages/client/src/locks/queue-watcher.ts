@@ -20,14 +20,14 @@ import type { Watches } from "../store/watch.ts";
 import { untilWithdrawn } from "./withdrawal.ts";
 
 /** A client begins to watch all keys this many places before its turn, to be ready in time. */
-const NEAR_PLACES = 4;
+const START_FULL_WATCH_PLACES = 4;
 /** A client stops watching all keys if its first waiter is this many places back. */
-const FAR_PLACES = 32;
+const STOP_FULL_WATCH_PLACES = 32;
 /**
  * A waiter that watches single keys needs one watch per permit of the semaphore. If a semaphore has
  * more permits than this, clients always watch the whole queue instead.
  */
-const SINGLE_WATCHES_MAX = 16;
+const SINGLE_KEY_WATCHES_MAX = 16;
 /**
  * Watching the whole queue also delivers events for any unrelated keys that the application stores
  * under the lock's prefix. Many such events would delay passing the lock on. So if they exceed this
@@ -35,7 +35,7 @@ const SINGLE_WATCHES_MAX = 16;
  */
 const UNRELATED_EVENTS_MAX_BYTES: number = 64 * 1024;
 const EVENT_OVERHEAD_BYTES = 256;
-const LEADER_CHECK_MS = 500;
+const LEADER_CHECK_INTERVAL_MS = 500;
 
 interface WatcherDependencies {
   readonly calls: ClientCalls;
@@ -61,7 +61,7 @@ interface Waiter extends Ticket {
   reject(error: unknown): void;
 }
 
-const watchers = new WeakMap<WatcherDependencies, Map<string, QueueWatcher>>();
+const watchersByClient = new WeakMap<WatcherDependencies, Map<string, QueueWatcher>>();
 
 /**
  * Waits for the turn of a contender that has already put its key. A client's waiters in the same
@@ -73,9 +73,9 @@ export function waitInQueue(
   ticket: WatchedTicket,
   signal: AbortSignal,
 ): Promise<WaitResult> {
-  const watchersById = watchers.get(deps) ?? new Map<string, QueueWatcher>();
-  watchers.set(deps, watchersById);
-  const id = contenders.keyOf(admission.value ?? "").toString("latin1");
+  const watchersById = watchersByClient.get(deps) ?? new Map<string, QueueWatcher>();
+  watchersByClient.set(deps, watchersById);
+  const id = contenders.keyOf(admission.encodedLimit ?? "").toString("latin1");
   const watcher =
     watchersById.get(id) ??
     new QueueWatcher(deps, contenders, admission, () => watchersById.delete(id));
@@ -98,9 +98,9 @@ class QueueWatcher {
    * The token of the waiter whose predecessors' keys are being watched one by one. 0 if no single
    * keys are watched.
    */
-  #singleWatchToken = 0;
+  #singleKeyWaiterToken = 0;
   #isResolveScheduled = false;
-  #leaderCheck: StackTimer | null = null;
+  #leaderCheckTimer: StackTimer | null = null;
   #hasHeavyUnrelatedTraffic = false;
 
   constructor(
@@ -122,11 +122,11 @@ class QueueWatcher {
         waiter.reject(new RequestError("canceled", "notApplied", { message }));
       };
       const withCleanup =
-        <Value>(end: (value: Value) => void) =>
+        <Value>(settle: (value: Value) => void) =>
         (value: Value): void => {
           removeAbortListener(signal, onAbort);
           this.#remove(waiter);
-          end(value);
+          settle(value);
         };
       const waiter: Waiter = {
         key,
@@ -143,8 +143,8 @@ class QueueWatcher {
       // The current watches are on keys ahead of another waiter, but the new waiter is further
       // ahead in the queue. This happens if the reply to its put was late. Abort the watches, so
       // that the queue is read again.
-      else if (token < this.#singleWatchToken) this.#watchController.abort();
-      else if (this.#singleWatchToken > 0) notifyUnwatched(waiter, token);
+      else if (token < this.#singleKeyWaiterToken) this.#watchController.abort();
+      else if (this.#singleKeyWaiterToken > 0) notifyUnwatched(waiter, token);
       else this.#resolveWaitersSoon();
     });
   }
@@ -166,8 +166,8 @@ class QueueWatcher {
         for (const waiter of this.#waiters) waiter.reject(error);
       } finally {
         this.#watchedQueue = null;
-        this.#singleWatchToken = 0;
-        this.#leaderCheck?.cancel();
+        this.#singleKeyWaiterToken = 0;
+        this.#leaderCheckTimer?.cancel();
         controller.abort();
       }
     }
@@ -177,38 +177,42 @@ class QueueWatcher {
     const limits = { timeoutMs: Infinity, signal };
     const queue = await WaitQueue.read(this.#deps.reads, this.#contenders, this.#admission, limits);
     this.#resolveWaiters(queue);
-    const token = this.#firstToken();
+    const token = this.#lowestWaiterToken();
     // Nothing to watch: no waiter remains, or all remaining ones joined after the read.
     if (token > queue.revision) return;
     this.#checkLeaderLater(this.#deps.calls.context.nodes.leader);
     const watch = (keys: Keys): Watch =>
       this.#deps.watches.watch(keys, { startRevision: queue.revision + 1, signal }, "leader");
-    if (!this.#hasHeavyUnrelatedTraffic && !this.#isFarBack(queue, token, NEAR_PLACES)) {
-      await this.#follow(queue, watch(this.#contenders.range));
+    if (
+      !this.#hasHeavyUnrelatedTraffic &&
+      !this.#isFarBack(queue, token, START_FULL_WATCH_PLACES)
+    ) {
+      await this.#followWholeQueue(queue, watch(this.#contenders.range));
       return;
     }
     // At most `limit` contenders are admitted at a time. So it is enough to watch any `limit`
     // contenders ahead of this waiter: its turn cannot come until one of them leaves.
     const ahead = queue.aheadOf(token);
-    const end = ahead.length - (this.#hasHeavyUnrelatedTraffic ? 0 : NEAR_PLACES);
+    const end = ahead.length - (this.#hasHeavyUnrelatedTraffic ? 0 : START_FULL_WATCH_PLACES);
     const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);
-    this.#singleWatchToken = token;
+    this.#singleKeyWaiterToken = token;
     for (const waiter of this.#waiters) {
       notifyUnwatched(waiter, Math.max(waiter.token, queue.revision));
     }
     await Promise.race(watched.map(({ key, lease }) => untilWithdrawn(watch(key), lease)));
   }
 
-  async #follow(queue: WaitQueue, watch: Watch): Promise<void> {
+  async #followWholeQueue(queue: WaitQueue, watch: Watch): Promise<void> {
     this.#watchedQueue = queue;
     let unrelatedBytes = 0;
     for await (const change of watch) {
       if (queue.apply(change)) {
         unrelatedBytes = 0;
         this.#resolveWaitersSoon();
-      } else unrelatedBytes += bytesOf(change);
+      } else unrelatedBytes += estimateEventBytes(change);
       this.#hasHeavyUnrelatedTraffic =
-        unrelatedBytes > UNRELATED_EVENTS_MAX_BYTES && this.#admission.limit <= SINGLE_WATCHES_MAX;
+        unrelatedBytes > UNRELATED_EVENTS_MAX_BYTES &&
+        this.#admission.limit <= SINGLE_KEY_WATCHES_MAX;
       if (this.#hasHeavyUnrelatedTraffic) return;
     }
   }
@@ -225,7 +229,9 @@ class QueueWatcher {
       const queue = this.#watchedQueue;
       if (queue === null) return;
       this.#resolveWaiters(queue);
-      if (this.#isFarBack(queue, this.#firstToken(), FAR_PLACES)) this.#watchController?.abort();
+      if (this.#isFarBack(queue, this.#lowestWaiterToken(), STOP_FULL_WATCH_PLACES)) {
+        this.#watchController?.abort();
+      }
     });
   }
 
@@ -240,17 +246,20 @@ class QueueWatcher {
   }
 
   /** Infinity if there are no waiters. */
-  #firstToken(): number {
-    let first = Infinity;
-    for (const { token } of this.#waiters) first = Math.min(first, token);
-    return first;
+  #lowestWaiterToken(): number {
+    let lowest = Infinity;
+    for (const { token } of this.#waiters) lowest = Math.min(lowest, token);
+    return lowest;
   }
 
   /** Whether the waiter is far enough back to watch single keys. */
   #isFarBack(queue: WaitQueue, token: number, places: number): boolean {
     const { limit } = this.#admission;
-    const count = places + 2 * limit;
-    return limit <= SINGLE_WATCHES_MAX && queue.aheadOf(token, count).length === count;
+    const minContendersAhead = places + 2 * limit;
+    return (
+      limit <= SINGLE_KEY_WATCHES_MAX &&
+      queue.aheadOf(token, minContendersAhead).length === minContendersAhead
+    );
   }
 
   /**
@@ -259,7 +268,7 @@ class QueueWatcher {
    */
   #checkLeaderLater(watchedEndpoint: string | null): void {
     const { nodes, platform } = this.#deps.calls.context;
-    this.#leaderCheck = platform.stack.after(LEADER_CHECK_MS, () => {
+    this.#leaderCheckTimer = platform.stack.after(LEADER_CHECK_INTERVAL_MS, () => {
       if (nodes.leader === null || nodes.leader === watchedEndpoint) {
         this.#checkLeaderLater(watchedEndpoint);
       } else this.#watchController?.abort();
@@ -272,6 +281,6 @@ function notifyUnwatched(waiter: Waiter, revision: number): void {
   waiter.onUnwatched = null;
 }
 
-function bytesOf({ events }: WatchChange): number {
+function estimateEventBytes({ events }: WatchChange): number {
   return events.reduce((sum, { kv }) => sum + EVENT_OVERHEAD_BYTES + kv.value.length, 0);
 }

@@ -14,7 +14,7 @@ export interface AdmissionRule {
    * contender must wait while an older contender with a different limit is in the queue. Null if
    * the keys' values are ignored.
    */
-  readonly value: string | null;
+  readonly encodedLimit: string | null;
 }
 
 /** A contender's place in the queue: its key, and that key's create revision as `token`. */
@@ -48,7 +48,7 @@ export class WaitQueue {
   readonly #contenders: Contenders;
   readonly #admission: AdmissionRule;
   /** Oldest first. */
-  #byKey = new Map<string, Contender>();
+  #contendersByKey = new Map<string, Contender>();
   #newestToken = 0;
   /**
    * The token of the newest contender that is admitted as a holder. Null: not computed since the
@@ -62,7 +62,7 @@ export class WaitQueue {
     admission: AdmissionRule,
     options: OrDefault<RequestOptions>,
   ): Promise<WaitQueue> {
-    const queue = await contenders.read(reads, options, admission.value !== null);
+    const queue = await contenders.read(reads, options, admission.encodedLimit !== null);
     return new WaitQueue(contenders, admission, queue);
   }
 
@@ -79,13 +79,15 @@ export class WaitQueue {
 
   /** The oldest contender's value, if it encodes a different limit from ours. Otherwise null. */
   get conflictingValue(): string | null {
-    const [first] = this.#byKey.values();
-    return first === undefined || first.value === this.#admission.value ? null : first.value;
+    const [oldest] = this.#contendersByKey.values();
+    return oldest === undefined || oldest.value === this.#admission.encodedLimit
+      ? null
+      : oldest.value;
   }
 
   /** Whether a new contender would be admitted at once. */
   get hasCapacity(): boolean {
-    return this.#byKey.size < this.#admission.limit;
+    return this.#contendersByKey.size < this.#admission.limit;
   }
 
   /**
@@ -94,7 +96,7 @@ export class WaitQueue {
    * that was already waiting keeps waiting.
    */
   resultFor({ key, token }: Ticket, isNewcomer: boolean): WaitResult | null {
-    if (this.#byKey.get(toLatin1(key))?.token !== token) return { kind: "gone" };
+    if (this.#contendersByKey.get(toLatin1(key))?.token !== token) return { kind: "gone" };
     this.#lastAdmittedToken ??= this.#findLastAdmitted();
     if (token <= this.#lastAdmittedToken) return { kind: "admitted" };
     const conflictingValue = isNewcomer ? this.conflictingValue : null;
@@ -104,7 +106,7 @@ export class WaitQueue {
   /** Returns up to `countMax` of the contenders that are older than `token`, oldest first. */
   aheadOf(token: number, countMax: number = Infinity): Contender[] {
     const ahead: Contender[] = [];
-    for (const contender of this.#byKey.values()) {
+    for (const contender of this.#contendersByKey.values()) {
       if (contender.token >= token || ahead.length >= countMax) break;
       ahead.push(contender);
     }
@@ -118,36 +120,38 @@ export class WaitQueue {
     let hasChanged = false;
     for (const { type, kv } of events) {
       const isJoinOrLeave =
-        type === "put" && this.#contenders.has(kv)
+        type === "put" && this.#contenders.isContender(kv)
           ? this.#add(kv)
-          : this.#byKey.delete(toLatin1(kv.key));
+          : this.#contendersByKey.delete(toLatin1(kv.key));
       hasChanged ||= isJoinOrLeave;
     }
     return hasChanged;
   }
 
   #findLastAdmitted(): number {
-    let last = 0;
+    let lastAdmittedToken = 0;
     let permitsLeft = this.#admission.limit;
-    for (const { token, value } of this.#byKey.values()) {
-      if (permitsLeft === 0 || value !== this.#admission.value) break;
-      last = token;
+    for (const { token, value } of this.#contendersByKey.values()) {
+      if (permitsLeft === 0 || value !== this.#admission.encodedLimit) break;
+      lastAdmittedToken = token;
       permitsLeft -= 1;
     }
-    return last;
+    return lastAdmittedToken;
   }
 
   /** Returns whether the contender is new. */
   #add({ key, createRevision: token, lease, value: bytes }: StoredRecord): boolean {
-    const { size } = this.#byKey;
-    const value = this.#admission.value === null ? null : toLatin1(bytes);
-    this.#byKey.set(toLatin1(key), { key, token, lease, value });
-    if (this.#byKey.size === size) return false;
+    const { size } = this.#contendersByKey;
+    const value = this.#admission.encodedLimit === null ? null : toLatin1(bytes);
+    this.#contendersByKey.set(toLatin1(key), { key, token, lease, value });
+    if (this.#contendersByKey.size === size) return false;
     // Contenders normally arrive in token order, but this one did not, so sort again. A key
     // `name/LEASE-ID` counts as a contender only once it is attached to that lease. This can happen
     // long after the key was created, and the token is the create revision.
     if (token < this.#newestToken) {
-      this.#byKey = new Map([...this.#byKey].sort(([, a], [, b]) => a.token - b.token));
+      this.#contendersByKey = new Map(
+        [...this.#contendersByKey].sort(([, a], [, b]) => a.token - b.token),
+      );
     } else this.#newestToken = token;
     return true;
   }

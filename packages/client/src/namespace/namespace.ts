@@ -16,7 +16,7 @@ import {
 } from "../connection/client-calls.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
 import type { RequestError } from "../runtime/request-error.ts";
-import { addToRequest, removeFromReply } from "./translation.ts";
+import { addPrefixToRequest, removePrefixFromReply } from "./translation.ts";
 
 /**
  * Wraps a client's dependencies for a namespace: a view of the store in which every key is under
@@ -25,19 +25,19 @@ import { addToRequest, removeFromReply } from "./translation.ts";
  * @throws RequestError `invalid` or `tooLarge`.
  */
 export function namespaceDependencies(
-  outer: ClientDependencies,
+  parent: ClientDependencies,
   rawPrefix: unknown,
 ): ClientDependencies {
   const prefix = new KeyPrefix(rawPrefix);
-  const calls = new PrefixedCalls(outer.calls, prefix);
+  const calls = new PrefixedCalls(parent.calls, prefix);
   return {
     calls,
     reads: new Reads(calls),
-    writes: new Writes(calls, outer.writes.ttlLeases),
-    leases: outer.leases.through(calls),
+    writes: new Writes(calls, parent.writes.ttlLeases),
+    leases: parent.leases.withCalls(calls),
     watches: {
       watch: (keys, options, ...rest) => {
-        const watch = outer.watches.watch(
+        const watch = parent.watches.watch(
           rangeToKeys(prefix.addToRange(keysArgument(keys, options))),
           options,
           ...rest,
@@ -72,17 +72,17 @@ function withoutKeyPrefix({ revision, events }: WatchChange, prefix: KeyPrefix):
  */
 class PrefixedCalls implements ClientCalls {
   readonly context: CallContext;
-  readonly #outer: ClientCalls;
+  readonly #parentCalls: ClientCalls;
   readonly #prefix: KeyPrefix;
 
-  constructor(outer: ClientCalls, prefix: KeyPrefix) {
-    this.context = outer.context;
-    this.#outer = outer;
+  constructor(parent: ClientCalls, prefix: KeyPrefix) {
+    this.context = parent.context;
+    this.#parentCalls = parent;
     this.#prefix = prefix;
   }
 
   get timeoutMs(): number {
-    return this.#outer.timeoutMs;
+    return this.#parentCalls.timeoutMs;
   }
 
   write<Result>(
@@ -90,9 +90,10 @@ class PrefixedCalls implements ClientCalls {
     limits: RequestLimits,
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
-    return this.#checkAndSend(
+    return this.#checkKeyLengthsAndSend(
       build(() => null),
-      () => this.#outer.write(sizeBytes, limits, (session) => this.#withPrefix(build(session))),
+      () =>
+        this.#parentCalls.write(sizeBytes, limits, (session) => this.#withPrefix(build(session))),
     );
   }
 
@@ -101,46 +102,46 @@ class PrefixedCalls implements ClientCalls {
     limits: RequestLimits,
     request: CallRequest<Result>,
   ): Promise<Result> {
-    return this.#checkAndSend(request, () =>
-      this.#outer.call(sizeBytes, limits, this.#withPrefix(request)),
+    return this.#checkKeyLengthsAndSend(request, () =>
+      this.#parentCalls.call(sizeBytes, limits, this.#withPrefix(request)),
     );
   }
 
   callUnthrottled<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
-    return this.#checkAndSend(request, () =>
-      this.#outer.callUnthrottled(limits, this.#withPrefix(request)),
+    return this.#checkKeyLengthsAndSend(request, () =>
+      this.#parentCalls.callUnthrottled(limits, this.#withPrefix(request)),
     );
   }
 
   /** Adds the prefixes of this namespace and of all enclosing namespaces to `key`. */
   toStoredKey(key: Uint8Array): Uint8Array {
-    return storedKey(this.#outer, this.#prefix.add(key));
+    return storedKey(this.#parentCalls, this.#prefix.add(key));
   }
 
   get revision(): number {
-    return this.#outer.revision;
+    return this.#parentCalls.revision;
   }
 
   /** Records a revision that the client has seen. */
-  saw(revision: number): void {
-    this.#outer.saw(revision);
+  noteRevision(revision: number): void {
+    this.#parentCalls.noteRevision(revision);
   }
 
   /** Returns and clears a `historyChanged` error that the program has not seen yet, if any. */
-  takeUnreported(): RequestError | null {
-    return this.#outer.takeUnreported();
+  takeUnreportedHistoryError(): RequestError | null {
+    return this.#parentCalls.takeUnreportedHistoryError();
   }
 
   limitsOf(options: PassedOptions): RequestLimits {
-    return this.#outer.limitsOf(options);
+    return this.#parentCalls.limitsOf(options);
   }
 
   add(resource: ClientResource): void {
-    this.#outer.add(resource);
+    this.#parentCalls.add(resource);
   }
 
   remove(resource: ClientResource): void {
-    this.#outer.remove(resource);
+    this.#parentCalls.remove(resource);
   }
 
   /**
@@ -148,12 +149,12 @@ class PrefixedCalls implements ClientCalls {
    * then calls `send`. The real request is built later, when a connection is ready. An error thrown
    * at that point would not reach the caller.
    */
-  #checkAndSend<Result>(
+  #checkKeyLengthsAndSend<Result>(
     request: CallRequest<Result>,
     send: () => Promise<Result>,
   ): Promise<Result> {
     return rejectOnThrow(() => {
-      addToRequest(request.build(0), this.#prefix);
+      addPrefixToRequest(request.build(0), this.#prefix);
       return send();
     });
   }
@@ -161,8 +162,8 @@ class PrefixedCalls implements ClientCalls {
   #withPrefix<Result>(request: CallRequest<Result>): CallRequest<Result> {
     return {
       ...request,
-      build: (requestId) => addToRequest(request.build(requestId), this.#prefix),
-      read: (reply) => request.read(removeFromReply(reply, this.#prefix)),
+      build: (requestId) => addPrefixToRequest(request.build(requestId), this.#prefix),
+      read: (reply) => request.read(removePrefixFromReply(reply, this.#prefix)),
     };
   }
 }

@@ -1,7 +1,7 @@
 /*
- * Adds a namespace's prefix to requests, and removes it from replies. The types force `REQUESTS`
- * and `REPLIES` to handle every field that could hold a key. If such a field is added to the
- * protocol but not here, compilation fails.
+ * Adds a namespace's prefix to requests, and removes it from replies. The types force
+ * `REQUEST_TRANSLATORS` and `REPLY_TRANSLATORS` to handle every field that could hold a key. If
+ * such a field is added to the protocol but not here, compilation fails.
  */
 import {
   type ClientReply,
@@ -23,25 +23,27 @@ import type { KeyPrefix } from "./key-prefix.ts";
  * The types of request that access keys. Watches are excluded: they are streams, and namespace.ts
  * translates their ranges and events.
  */
-type CallType = Exclude<RequestWith<{ permission: "keys" }>["type"], "Watch">;
+type KeyRequestType = Exclude<RequestWith<{ permission: "keys" }>["type"], "Watch">;
 
 /** The field types that cannot contain a key. Keys are byte arrays. */
 type Keyless = string | number | boolean | null | undefined | readonly string[] | SessionOperation;
-type KeyedField<M> = { [F in keyof M]-?: M[F] extends Keyless ? never : F }[keyof M];
-type KeyedFields<M> = { readonly [F in KeyedField<M>]: M[F] };
+type KeyHoldingFieldName<M> = { [F in keyof M]-?: M[F] extends Keyless ? never : F }[keyof M];
+type KeyHoldingFields<M> = { readonly [F in KeyHoldingFieldName<M>]: M[F] };
 
 /**
  * One translation function per message type. Each function returns new values for those fields of
  * its message that could hold a key. Message types without such fields have no entry.
  */
 type TranslationTable<Message extends { readonly type: string }> = {
-  readonly [M in Message as [KeyedField<M>] extends [never] ? never : M["type"]]: (
+  readonly [M in Message as [KeyHoldingFieldName<M>] extends [never] ? never : M["type"]]: (
     message: M,
     prefix: KeyPrefix,
-  ) => KeyedFields<M>;
+  ) => KeyHoldingFields<M>;
 };
 
-const REQUESTS: TranslationTable<Extract<ClientRequest, { readonly type: CallType }>> = {
+const REQUEST_TRANSLATORS: TranslationTable<
+  Extract<ClientRequest, { readonly type: KeyRequestType }>
+> = {
   Get: ({ key }, prefix) => ({ key: prefix.add(key) }),
   Put: ({ key, value }, prefix) => ({ key: prefix.add(key), value }),
   Delete: ({ key }, prefix) => ({ key: prefix.add(key) }),
@@ -50,10 +52,10 @@ const REQUESTS: TranslationTable<Extract<ClientRequest, { readonly type: CallTyp
     ...prefix.addToRange(request),
     // Bypasses the length check of `prefix.add`: a cursor's key may be a range bound, which can
     // exceed the maximum key length.
-    cursor: withKey(request.cursor, (key) => Buffer.concat([prefix.bytes, key])),
+    cursor: mapCursorKey(request.cursor, (key) => Buffer.concat([prefix.bytes, key])),
   }),
   Txn: (request, prefix) => {
-    const transaction = addToTransaction(request.transaction, prefix);
+    const transaction = addPrefixToTransaction(request.transaction, prefix);
     // Throws if the prefixes make it too large for a message.
     transactionBytes(transaction);
     return { transaction };
@@ -66,7 +68,7 @@ const REQUESTS: TranslationTable<Extract<ClientRequest, { readonly type: CallTyp
   }),
 };
 
-const REPLIES: TranslationTable<ReplyTo<CallType>> = {
+const REPLY_TRANSLATORS: TranslationTable<ReplyTo<KeyRequestType>> = {
   GetReply: ({ found }) => ({ found }),
   RangeReply: ({ kvs, packed, rest }, prefix) => ({
     kvs: (packed === undefined ? kvs : unpackRecords(packed)).map((record) =>
@@ -77,9 +79,9 @@ const REPLIES: TranslationTable<ReplyTo<CallType>> = {
   }),
   HistoryReply: ({ changes, rest }, prefix) => ({
     changes: changes.map((change) => ({ ...change, kv: prefix.removeFromRecord(change.kv) })),
-    rest: withKey(rest, (key) => prefix.remove(key)),
+    rest: mapCursorKey(rest, (key) => prefix.remove(key)),
   }),
-  TxnReply: ({ answer }, prefix) => ({ answer: removeFromAnswers(answer, prefix) }),
+  TxnReply: ({ answer }, prefix) => ({ answer: removePrefixFromAnswers(answer, prefix) }),
   LeaseTimeToLiveReply: ({ keys, hasMoreKeys = false }, prefix) => {
     const namespaceKeys = keys.filter((key) => prefix.has(key)).map((key) => prefix.remove(key));
     // The keys are sorted, so once a key outside the namespace appears, later pages have no key of
@@ -92,12 +94,12 @@ const REPLIES: TranslationTable<ReplyTo<CallType>> = {
 };
 
 /** @throws RequestError `tooLarge`. */
-export function addToRequest(request: ClientRequest, prefix: KeyPrefix): ClientRequest {
-  return translate(REQUESTS, request, prefix);
+export function addPrefixToRequest(request: ClientRequest, prefix: KeyPrefix): ClientRequest {
+  return translate(REQUEST_TRANSLATORS, request, prefix);
 }
 
-export function removeFromReply(reply: ClientReply, prefix: KeyPrefix): ClientReply {
-  return translate(REPLIES, reply, prefix);
+export function removePrefixFromReply(reply: ClientReply, prefix: KeyPrefix): ClientReply {
+  return translate(REPLY_TRANSLATORS, reply, prefix);
 }
 
 function translate<Message extends { readonly type: string }>(
@@ -108,17 +110,17 @@ function translate<Message extends { readonly type: string }>(
   return { ...message, ...table[message.type]?.(message as never, prefix) };
 }
 
-function withKey(
+function mapCursorKey(
   cursor: HistoryCursor | null,
   change: (key: Uint8Array) => Uint8Array,
 ): HistoryCursor | null {
   return cursor === null || cursor.key === null ? cursor : { ...cursor, key: change(cursor.key) };
 }
 
-function addToTransaction(
+function addPrefixToTransaction(
   { compare, success, failure }: Transaction,
   prefix: KeyPrefix,
-): KeyedFields<Transaction> {
+): KeyHoldingFields<Transaction> {
   const add = (operation: Operation): Operation => {
     switch (operation.kind) {
       case "put":
@@ -127,7 +129,7 @@ function addToTransaction(
       case "deleteRange":
         return { ...operation, ...prefix.addToRange(operation) };
       case "txn":
-        return { ...operation, ...addToTransaction(operation, prefix) };
+        return { ...operation, ...addPrefixToTransaction(operation, prefix) };
     }
   };
   return {
@@ -137,7 +139,7 @@ function addToTransaction(
   };
 }
 
-function removeFromAnswers(
+function removePrefixFromAnswers(
   { succeeded, responses }: TransactionAnswer,
   prefix: KeyPrefix,
 ): TransactionAnswer {
@@ -153,7 +155,7 @@ function removeFromAnswers(
       case "deleteRange":
         return { ...answer, prevKvs: answer.prevKvs.map((kv) => prefix.removeFromRecord(kv)) };
       case "txn":
-        return { ...answer, ...removeFromAnswers(answer, prefix) };
+        return { ...answer, ...removePrefixFromAnswers(answer, prefix) };
     }
   };
   return { succeeded, responses: responses.map(remove) };

@@ -1,7 +1,7 @@
 import type { Outcome } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
-import { denialPause } from "../connection/denial-pause.ts";
+import { waitAfterAccessDenied } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -50,11 +50,11 @@ export class BackgroundTask<State extends string> implements ClientResource {
   readonly #calls: ClientCalls;
   readonly #options: BackgroundTaskOptions<State>;
   readonly #controller: AbortController = new AbortController();
-  readonly #waits = new Set<() => void>();
+  readonly #waitChecks = new Set<() => void>();
   readonly #onAbort = (): void => this.end(this.#createError("canceled", "was canceled"));
   #state: State | "closed";
   #lastError: Error | null = null;
-  #failures = 0;
+  #consecutiveFailures = 0;
   #hasSucceededOnce = false;
   /**
    * Calls of `onStateChange` that are held back at startup. The application's listener may use the
@@ -101,7 +101,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
    * endpoints does not wait forever.
    */
   start(work: () => Promise<void>): Promise<void> {
-    void this.#repeat(work);
+    void this.#runUntilEnded(work);
     const limits = { timeoutMs: Infinity, signal: null };
     return this.wait({
       isDone: () => this.#hasSucceededOnce,
@@ -112,8 +112,8 @@ export class BackgroundTask<State extends string> implements ClientResource {
   }
 
   reportSuccess(state: State): void {
-    this.#failures = 0;
-    this.#report(state, null);
+    this.#consecutiveFailures = 0;
+    this.#setStateAndNotify(state, null);
     // Flush the notifications on a timer, so that the caller first receives its mirror or
     // registration: promises settle before timers fire.
     if (!this.#hasSucceededOnce) {
@@ -124,13 +124,13 @@ export class BackgroundTask<State extends string> implements ClientResource {
   }
 
   reportFailure(error: Error): void {
-    this.#report(this.#options.failedState, error);
+    this.#setStateAndNotify(this.#options.failedState, error);
     this.recheckWaits();
   }
 
   /** Call after anything has changed that a wait may depend on. */
   recheckWaits(): void {
-    for (const check of this.#waits) check();
+    for (const check of this.#waitChecks) check();
   }
 
   /**
@@ -141,7 +141,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     const { timeoutMs, signal } = limits;
     return new Promise((resolve, reject) => {
       const finish = (error: unknown): void => {
-        this.#waits.delete(check);
+        this.#waitChecks.delete(check);
         removeAbortListener(signal, check);
         timer?.cancel();
         if (error === null) resolve();
@@ -154,20 +154,20 @@ export class BackgroundTask<State extends string> implements ClientResource {
               this.#createError("canceled", `was waiting for ${goal}, which was canceled`, outcome),
             );
           } else if (isDone()) finish(null);
-          else if (this.#state === "closed") finish(this.#endError(outcome));
+          else if (this.#state === "closed") finish(this.#taskEndedError(outcome));
         } catch (error) {
           finish(error);
         }
       };
-      const timeOut = (): void => {
+      const onTimeout = (): void => {
         const why = this.#lastError === null ? "" : `: ${this.#lastError.message}`;
         finish(
           this.#createError("timeout", `has waited ${timeoutMs} ms for ${goal}${why}`, outcome),
         );
       };
       const { stack } = this.#calls.context.platform;
-      const timer = timeoutMs === Infinity ? null : atDeadline(stack, timeoutMs, timeOut);
-      this.#waits.add(check);
+      const timer = timeoutMs === Infinity ? null : atDeadline(stack, timeoutMs, onTimeout);
+      this.#waitChecks.add(check);
       addAbortListener(signal, check);
       check();
     });
@@ -179,7 +179,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
    */
   end(error: Error | null): void {
     if (this.#state === "closed") return;
-    this.#report("closed", error);
+    this.#setStateAndNotify("closed", error);
     if (error === null) this.#flushNotifications();
     this.#calls.remove(this);
     removeAbortListener(this.#options.signal, this.#onAbort);
@@ -187,7 +187,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     this.recheckWaits();
   }
 
-  async #repeat(work: () => Promise<void>): Promise<void> {
+  async #runUntilEnded(work: () => Promise<void>): Promise<void> {
     while (!this.signal.aborted) {
       try {
         await work();
@@ -197,7 +197,9 @@ export class BackgroundTask<State extends string> implements ClientResource {
           (this.#hasSucceededOnce || ALWAYS_RETRIED_CODES.has(error.code));
         if (canRetry) this.reportFailure(error);
         else this.end(error as Error);
-        await (isDenied(error) ? denialPause(this.#calls.context, this.signal) : this.#backOff());
+        await (isDenied(error)
+          ? waitAfterAccessDenied(this.#calls.context, this.signal)
+          : this.#backOff());
       }
     }
   }
@@ -206,8 +208,8 @@ export class BackgroundTask<State extends string> implements ClientResource {
     const { stack, random } = this.#calls.context.platform;
     const { signal } = this;
     if (signal.aborted) return Promise.resolve();
-    const maxDelayMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#failures);
-    this.#failures += 1;
+    const maxDelayMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#consecutiveFailures);
+    this.#consecutiveFailures += 1;
     return new Promise((resolve) => {
       const finish = (): void => {
         timer.cancel();
@@ -219,15 +221,15 @@ export class BackgroundTask<State extends string> implements ClientResource {
     });
   }
 
-  #report(state: State | "closed", error: Error | null): void {
+  #setStateAndNotify(state: State | "closed", error: Error | null): void {
     if (this.#state === "closed") return;
     // The listener is normally called only when the state changes. Two errors are reported even if
     // the task was already failing: a cluster restore, which invalidates the revisions that the
     // application knows, and denied access, which an operator must fix.
-    const isNewErrorKind = (test: typeof isRestore): boolean =>
-      test(error) && !test(this.#lastError);
+    const isNewErrorKind = (isOfKind: typeof isHistoryChanged): boolean =>
+      isOfKind(error) && !isOfKind(this.#lastError);
     const shouldNotify =
-      state !== this.#state || isNewErrorKind(isRestore) || isNewErrorKind(isDenied);
+      state !== this.#state || isNewErrorKind(isHistoryChanged) || isNewErrorKind(isDenied);
     this.#state = state;
     this.#lastError = error;
     if (!shouldNotify || !this.#hasSucceededOnce) return;
@@ -243,7 +245,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     this.#deferredNotifications = null;
   }
 
-  #endError(outcome: Outcome): Error {
+  #taskEndedError(outcome: Outcome): Error {
     const cause = this.#lastError ?? this.#createError("closed", "was closed");
     if (outcome === "notApplied" || !(cause instanceof RequestError)) return cause;
     return new RequestError(cause.code, outcome, { message: cause.message });
@@ -258,6 +260,6 @@ export class BackgroundTask<State extends string> implements ClientResource {
   }
 }
 
-function isRestore(error: Error | null): boolean {
+function isHistoryChanged(error: Error | null): boolean {
   return error instanceof RequestError && error.code === "historyChanged";
 }

@@ -1,7 +1,7 @@
 import { visibleText } from "@quorate/wire/text";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { shareAcrossCopies } from "../runtime/shared-class.ts";
+import { enableInstanceofAcrossLibraryCopies } from "../runtime/shared-class.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 
 /** Turns a record into the application's value. Throws, or rejects, if the record is not valid. */
@@ -36,7 +36,7 @@ interface SchemaIssue {
 /** A stored value is not JSON, or its validator rejected it. The `code` is `invalidValue`. */
 export class InvalidValueError extends RequestError {
   static {
-    shareAcrossCopies(this, "InvalidValueError");
+    enableInstanceofAcrossLibraryCopies(this, "InvalidValueError");
   }
 
   readonly key: Uint8Array;
@@ -51,19 +51,19 @@ export class InvalidValueError extends RequestError {
   }
 }
 
-const ISSUES_SHOWN = 3;
+const ISSUES_SHOWN_MAX = 3;
 
 /** Returns the validated value, or throws. It returns a promise only if the validator does. */
-export type Check<Value> = (value: unknown) => Value | Promise<Value>;
+export type ValidateFunction<Value> = (value: unknown) => Value | Promise<Value>;
 
 /**
- * Converts a user's `validator` argument into a {@link Check}. Without a validator, every value
- * passes.
+ * Converts a user's `validator` argument into a {@link ValidateFunction}. Without a validator,
+ * every value passes.
  * @throws RequestError `invalid` if the argument is neither a function nor a schema.
  */
-export function validatorArgument<Value, Input>(
+export function toValidateFunction<Value, Input>(
   validator: Validator<Value, Input> | null | undefined,
-): Check<Value> {
+): ValidateFunction<Value> {
   if (validator === undefined || validator === null) return (value) => value as Value;
   // Test for a schema first. Some schemas are also functions, which return their errors instead of
   // throwing them.
@@ -78,16 +78,16 @@ export function validatorArgument<Value, Input>(
 }
 
 /** Parses and checks a record's value. Every failure is an {@link InvalidValueError}. */
-export function jsonDecoder<Value>(check: Check<Value>): Decoder<Value> {
+export function jsonDecoder<Value>(check: ValidateFunction<Value>): Decoder<Value> {
   return (record) =>
-    mapCheckError(
+    mapValidationError(
       () => check(record.json()),
       (cause) => new InvalidValueError(record, cause),
     );
 }
 
 /** Replaces whatever `check` throws or rejects with. */
-export function mapCheckError<Value>(
+export function mapValidationError<Value>(
   check: () => Value | Promise<Value>,
   toError: (cause: unknown) => Error,
 ): Value | Promise<Value> {
@@ -121,13 +121,13 @@ function isSchema(validator: unknown): validator is StandardSchema<unknown, unkn
 function unwrapSchemaResult<Value>(result: SchemaResult<Value>): Value {
   if (result.issues === undefined) return result.value;
   const { issues } = result;
-  const shown = issues.slice(0, ISSUES_SHOWN).map(({ message, path = [] }) => {
+  const shown = issues.slice(0, ISSUES_SHOWN_MAX).map(({ message, path = [] }) => {
     const pathSegments = Array.from(path, (part) =>
       String(typeof part === "object" ? part.key : part),
     );
     return pathSegments.length === 0 ? message : `${pathSegments.join(".")}: ${message}`;
   });
-  if (issues.length > ISSUES_SHOWN) shown.push(`and ${issues.length - ISSUES_SHOWN} more`);
+  if (issues.length > ISSUES_SHOWN_MAX) shown.push(`and ${issues.length - ISSUES_SHOWN_MAX} more`);
   throw new Error(shown.join("; "), { cause: issues });
 }
 
@@ -136,8 +136,8 @@ function unwrapSchemaResult<Value>(result: SchemaResult<Value>): Value {
  * does. That result would be mistaken for the validated value. A boolean that equals the input is
  * accepted.
  */
-function checkValidatorResult<Value>(given: unknown, result: Value): Value {
-  if (result !== undefined && (typeof result !== "boolean" || result === given)) return result;
+function checkValidatorResult<Value>(input: unknown, result: Value): Value {
+  if (result !== undefined && (typeof result !== "boolean" || result === input)) return result;
   throw new Error(`the validator returned ${String(result)}; it must return the value or throw`);
 }
 

@@ -1,11 +1,11 @@
-import { LoopStream } from "../runtime/loop-stream.ts";
+import { CancellableIterator } from "../runtime/loop-stream.ts";
 import { setInspectView } from "../runtime/printable.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { LiveMirror } from "./mirror.ts";
 import type { Mirror, MirrorEntry, MirrorOptions } from "./mirror-types.ts";
 import { servicePrefix } from "./registration.ts";
-import { frozen } from "./read-only.ts";
+import { shallowFrozenCopy } from "./read-only.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /** A registered instance of a service. */
@@ -47,21 +47,21 @@ export async function discover<Value>(
 }
 
 function createDiscovery<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Value> {
-  let entries: readonly MirrorEntry<Value>[] | null = null;
-  let instances: readonly ServiceInstance<Value>[] = [];
-  const list = (): readonly ServiceInstance<Value>[] => {
-    if (entries === mirror.entries()) return instances;
-    entries = mirror.entries();
-    instances = Object.freeze(
-      entries.map(({ key, value, record }) =>
-        frozen({ id: key.slice(prefix.length), value, record }),
+  let cachedEntries: readonly MirrorEntry<Value>[] | null = null;
+  let cachedInstances: readonly ServiceInstance<Value>[] = [];
+  const currentInstances = (): readonly ServiceInstance<Value>[] => {
+    if (cachedEntries === mirror.entries()) return cachedInstances;
+    cachedEntries = mirror.entries();
+    cachedInstances = Object.freeze(
+      cachedEntries.map(({ key, value, record }) =>
+        shallowFrozenCopy({ id: key.slice(prefix.length), value, record }),
       ),
     );
-    return instances;
+    return cachedInstances;
   };
   const discovery: Discovery<Value> = {
     get instances() {
-      return list();
+      return currentInstances();
     },
     get revision() {
       return mirror.revision;
@@ -79,35 +79,37 @@ function createDiscovery<Value>(mirror: Mirror<Value>, prefix: string): Discover
     waitFor: (revision, options) => mirror.waitFor(revision, options),
     close: () => mirror.close(),
     [Symbol.asyncDispose]: () => mirror.close(),
-    [Symbol.asyncIterator]: () => new InstanceListStream(mirror, list),
+    [Symbol.asyncIterator]: () => new InstanceListStream(mirror, currentInstances),
   };
   return setInspectView(discovery, () => {
     const { state, ageMs, revision, error } = mirror;
-    const shown = list().map(({ id, value }) => ({ id, value }));
+    const shown = currentInstances().map(({ id, value }) => ({ id, value }));
     return { state, ageMs, revision, error, instances: shown };
   });
 }
 
-class InstanceListStream<Value> extends LoopStream<readonly ServiceInstance<Value>[]> {
+class InstanceListStream<Value> extends CancellableIterator<readonly ServiceInstance<Value>[]> {
   readonly #mirror: Mirror<Value>;
-  readonly #list: () => readonly ServiceInstance<Value>[];
+  readonly #currentInstances: () => readonly ServiceInstance<Value>[];
 
-  constructor(mirror: Mirror<Value>, list: () => readonly ServiceInstance<Value>[]) {
+  constructor(mirror: Mirror<Value>, currentInstances: () => readonly ServiceInstance<Value>[]) {
     super(null);
     this.#mirror = mirror;
-    this.#list = list;
+    this.#currentInstances = currentInstances;
   }
 
   protected override async *read(
     signal: AbortSignal,
   ): AsyncGenerator<readonly ServiceInstance<Value>[], undefined> {
     const changes = this.#mirror.changes({ signal });
-    let last: readonly ServiceInstance<Value>[] | null = null;
+    let previousInstances: readonly ServiceInstance<Value>[] | null = null;
     do {
-      const instances = this.#list();
+      const instances = this.#currentInstances();
       // An instance that only moves to a new lease does not count as a change.
-      if (last === null || !areSameInstances(last, instances)) yield instances;
-      last = instances;
+      if (previousInstances === null || !areSameInstances(previousInstances, instances)) {
+        yield instances;
+      }
+      previousInstances = instances;
     } while ((await changes.next()).done !== true);
   }
 }

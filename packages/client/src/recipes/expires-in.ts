@@ -1,7 +1,7 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
-import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
+import { trackRemainingLimits, toRequestOptions } from "../store/call-scope.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
@@ -16,7 +16,7 @@ export async function expiresInMs(
 ): Promise<number | null> {
   const keyBytes = keyArgument(key);
   const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
-  const remainingLimits = limitsLeft(calls.context.platform.stack, limits);
+  const remainingLimits = trackRemainingLimits(calls.context.platform.stack, limits);
   for (;;) {
     const { kvs } = await reads.list(keyBytes, {
       ...toRequestOptions(remainingLimits()),

@@ -12,8 +12,8 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import type { Watch, WatchChange, WatchOptions } from "../store/watch-options.ts";
 import {
-  type Check,
-  mapCheckError,
+  type ValidateFunction,
+  mapValidationError,
   type Decoder,
   InvalidValueError,
   isThenable,
@@ -21,7 +21,7 @@ import {
   quotedKey,
   errorMessage,
   type Validator,
-  validatorArgument,
+  toValidateFunction,
 } from "./decoder.ts";
 import { TRANSACT_OPTIONS } from "./retried-call.ts";
 import { update } from "./update.ts";
@@ -98,20 +98,22 @@ type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
  */
 export class JsonValues<Value, Input = Value> {
   readonly #deps: ClientDependencies;
-  readonly #check: Check<Value>;
+  readonly #validate: ValidateFunction<Value>;
   readonly #decode: Decoder<Value>;
 
   /** Applications call `client.json(validator)` instead. */
   constructor(deps: ClientDependencies, validator: Validator<Value, Input> | undefined) {
     this.#deps = deps;
-    this.#check = validatorArgument(validator);
-    this.#decode = jsonDecoder(this.#check);
+    this.#validate = toValidateFunction(validator);
+    this.#decode = jsonDecoder(this.#validate);
   }
 
   /** Reads a key. */
   async get(key: ByteSource, options: OrDefault<GetOptions> = {}): Promise<JsonGetResult<Value>> {
-    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
-    const readOptions = Object.fromEntries(READ_OPTIONS.map((name) => [name, passed.get(name)]));
+    const passedOptions = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
+    const readOptions = Object.fromEntries(
+      READ_OPTIONS.map((name) => [name, passedOptions.get(name)]),
+    );
     // Use `list`, because `get` does not return the key's lease.
     const { kvs, revision } = await this.#deps.reads.list(keyArgument(key), readOptions);
     return { found: await this.#decodeRecord(kvs[0] ?? null, null), revision };
@@ -135,10 +137,10 @@ export class JsonValues<Value, Input = Value> {
   ): Promise<PutResult> {
     const keyBytes = keyArgument(key);
     const text = losslessJson(value);
-    const checked = this.#validateText(keyBytes, text);
+    const validation = this.#validateText(keyBytes, text);
     // Await only an asynchronous validator. Otherwise the put starts synchronously, which keeps
     // puts in order and reads the options before the call returns.
-    if (isThenable(checked)) await checked;
+    if (isThenable(validation)) await validation;
     return await this.#deps.writes.put(keyBytes, text, options);
   }
 
@@ -157,16 +159,19 @@ export class JsonValues<Value, Input = Value> {
     if (typeof change !== "function") {
       throw invalidArgument("change", change, "a function that returns the new value");
     }
-    const passed = new PassedOptions(options, [...TRANSACT_OPTIONS, "lease", "ttlMs"]);
-    const keepsLease = ttlOption(passed) === null && options?.lease === undefined;
-    const run = async (found: StoredRecord | null) => {
+    const passedOptions = new PassedOptions(options, [...TRANSACT_OPTIONS, "lease", "ttlMs"]);
+    const keepsLease = ttlOption(passedOptions) === null && options?.lease === undefined;
+    const computeNewValue = async (found: StoredRecord | null) => {
       const text = losslessJson(
         await change(found === null ? undefined : await this.#decode(found)),
       );
       const result = await this.#validateText(keyBytes, text);
       return { value: valueArgument(text), result };
     };
-    return await update(this.#deps, keyBytes, run, { passed, keepsLease });
+    return await update(this.#deps, keyBytes, computeNewValue, {
+      passed: passedOptions,
+      keepsLease,
+    });
   }
 
   /**
@@ -216,8 +221,8 @@ export class JsonValues<Value, Input = Value> {
 
   /** Checks the text and not the value, because JSON changes some values: a Date becomes a string. */
   #validateText(key: Uint8Array, text: string): Value | Promise<Value> {
-    return mapCheckError(
-      () => this.#check(JSON.parse(text)),
+    return mapValidationError(
+      () => this.#validate(JSON.parse(text)),
       (cause) => {
         const message = `the value for ${quotedKey(key)} is not valid: ${errorMessage(cause)}`;
         return new RequestError("invalid", "notApplied", { message, cause });

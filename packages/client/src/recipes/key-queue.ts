@@ -20,7 +20,7 @@ const CHAIN_MAX_TURNS = 64;
  * The maximum length of a chain after a conflict. It is shorter because, when several clients
  * compete for a key, all but one waste their whole chain and load the cluster.
  */
-const CONTESTED_MAX_TURNS = 8;
+const CHAIN_MAX_TURNS_AFTER_CONFLICT = 8;
 /**
  * Bounds the total size of a chain's values, because after one conflict all its later commits were
  * sent in vain.
@@ -31,8 +31,8 @@ const CHAIN_MAX_BYTES: number = 256 * 1024;
  * value, and must fit into one log entry together with a new value of any size.
  */
 const CONDITION_MAX_BYTES: number = 32 * 1024;
-const PAUSE_MIN_MS = 4;
-const PAUSE_MAX_MS = 500;
+const BACKOFF_BASE_MS = 4;
+const BACKOFF_MAX_MS = 500;
 const PROGRESS_RECORDS_MAX = 1024;
 
 /** The state of the key that an update starts from. */
@@ -47,7 +47,7 @@ export interface Turn {
   /** The key's state as the previous attempt left it. Null if this attempt must read the key itself. */
   readonly baseState: BaseState | null;
   /** How long to back off before the attempt. */
-  readonly pauseMs: number;
+  readonly backoffMs: number;
   /** Lets the next attempt start from `baseState` while this one commits. */
   handOver(baseState: BaseState): void;
   /**
@@ -93,7 +93,7 @@ export class KeyQueue {
   /** The number of calls in the queue. */
   size = 0;
   /** The number of chains that had a conflict since the last commit. */
-  conflicts = 0;
+  conflictsSinceCommit = 0;
   readonly #platform: ClientPlatform;
   /** Sorted by ticket. */
   readonly #waiters: Waiter[] = [];
@@ -101,7 +101,7 @@ export class KeyQueue {
    * Each record says that at `atMs` the queue advanced for all calls with a higher ticket, which
    * restarts their timeouts. Sorted by both ticket and time.
    */
-  readonly #progress: { readonly ticket: number; readonly atMs: number }[] = [];
+  readonly #progressRecords: { readonly ticket: number; readonly atMs: number }[] = [];
   #lastTicket = 0;
   #chain: Chain | null = null;
   #currentTurn: Turn | null = null;
@@ -146,7 +146,7 @@ export class KeyQueue {
 
   /** Records that the queue has moved for the calls with a higher ticket. */
   recordProgress(ticket: number): void {
-    const progress = this.#progress;
+    const progress = this.#progressRecords;
     while ((progress.at(-1)?.ticket ?? -1) >= ticket) progress.pop();
     progress.push({ ticket, atMs: this.#platform.stack.nowMs() });
     // Bound the list by merging its two oldest records. That can only extend a call's deadline,
@@ -159,7 +159,7 @@ export class KeyQueue {
 
   /** When the queue last moved for `ticket`. */
   lastProgressAtMs(ticket: number): number {
-    return this.#progress.findLast((one) => one.ticket < ticket)?.atMs ?? -Infinity;
+    return this.#progressRecords.findLast((record) => record.ticket < ticket)?.atMs ?? -Infinity;
   }
 
   #indexOf(ticket: number): number {
@@ -180,7 +180,8 @@ export class KeyQueue {
     const [next] = this.#waiters;
     if (this.#currentTurn !== null || next === undefined) return;
     let chain = this.#chain;
-    const maxTurns = this.conflicts > 0 ? CONTESTED_MAX_TURNS : CHAIN_MAX_TURNS;
+    const maxTurns =
+      this.conflictsSinceCommit > 0 ? CHAIN_MAX_TURNS_AFTER_CONFLICT : CHAIN_MAX_TURNS;
     if (chain === null || chain.turns >= maxTurns || !canJoinChain(next, chain)) {
       if (chain !== null && chain.running > 0) return;
       const counts = { turns: 0, sizeBytes: 0, running: 0 };
@@ -200,7 +201,7 @@ export class KeyQueue {
     };
     const turn: Turn = {
       baseState: chain.baseState,
-      pauseMs: chain.baseState === null ? this.#pauseMs() : 0,
+      backoffMs: chain.baseState === null ? this.#backoffMs() : 0,
       handOver: (baseState) => {
         if (this.#currentTurn !== turn) return;
         chain.baseState = baseState;
@@ -219,8 +220,8 @@ export class KeyQueue {
         // End the chain: its latest value may not have been committed, or was outdated by a commit
         // from outside the chain.
         if (result !== "committed" || isOvertaken) chain.baseState = null;
-        if (result === "committed") this.conflicts = 0;
-        if (result === "conflict" && !chain.hasConflict) this.conflicts += 1;
+        if (result === "committed") this.conflictsSinceCommit = 0;
+        if (result === "conflict" && !chain.hasConflict) this.conflictsSinceCommit += 1;
         chain.hasConflict ||= result === "conflict";
         release();
       },
@@ -236,10 +237,10 @@ export class KeyQueue {
    * conflict again. An immediate retry starts together with that client's next attempt, and can
    * win.
    */
-  #pauseMs(): number {
+  #backoffMs(): number {
     const { random } = this.#platform;
-    if (this.conflicts === 0 || random() < 0.5) return 0;
-    return random() * Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.conflicts);
+    if (this.conflictsSinceCommit === 0 || random() < 0.5) return 0;
+    return random() * Math.min(BACKOFF_MAX_MS, BACKOFF_BASE_MS * 2 ** this.conflictsSinceCommit);
   }
 }
 

@@ -10,7 +10,7 @@ import {
   type Holder,
   type ClientDependencies,
 } from "../locks/holder.ts";
-import { readStrictTtl } from "../locks/lock.ts";
+import { readTtlRejectingTooShort } from "../locks/lock.ts";
 import {
   addAbortListener,
   expiringAbortController,
@@ -45,15 +45,17 @@ export type Leading = Pick<Leadership, "key" | "token" | "signal" | "proclaim">;
 /** A function that runs while this process leads. It should end when the signal aborts. */
 export type LeaderWork = (leading: Leading) => unknown;
 
-const LEAD_OPTIONS = ["ttlMs", "signal", "onError"];
-const LEAD_RULES = [unsupported("timeoutMs timeout", "the call lasts until its signal aborts")];
+const LEAD_OPTION_NAMES = ["ttlMs", "signal", "onError"];
+const UNSUPPORTED_OPTION_RULES = [
+  unsupported("timeoutMs timeout", "the call lasts until its signal aborts"),
+];
 
 /** The pause before the next campaign. It doubles after each attempt that ends quickly. */
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 2000;
 
 /** Errors that are not retried, because another attempt would fail in the same way. */
-const FINAL_CODES: ReadonlySet<string> = new Set(["invalid", "tooLarge"]);
+const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(["invalid", "tooLarge"]);
 
 /** Resolves when the candidate has been stopped and has resigned. */
 export async function lead(
@@ -63,9 +65,9 @@ export async function lead(
   options: OrDefault<LeadOptions>,
 ): Promise<void> {
   if (typeof work !== "function") throw invalidArgument("work", work, "a function");
-  const passed = new PassedOptions(options, LEAD_OPTIONS, LEAD_RULES);
+  const passedOptions = new PassedOptions(options, LEAD_OPTION_NAMES, UNSUPPORTED_OPTION_RULES);
   const election = { name: keyArgument(name), value: valueArgument(value) };
-  await new Candidate(deps, election, work, passed).ended;
+  await new Candidate(deps, election, work, passedOptions).ended;
 }
 
 /**
@@ -78,7 +80,7 @@ class Candidate implements ClientResource {
   readonly #options: AcquireOptions;
   readonly #work: LeaderWork;
   readonly #onError: (error: unknown) => void;
-  readonly #stop = new AbortController();
+  readonly #stopController = new AbortController();
   #hasEnteredElection = false;
   /**
    * When a campaign is abandoned, its lease is revoked in the background. This is the most recent
@@ -91,17 +93,17 @@ class Candidate implements ClientResource {
     deps: ClientDependencies,
     election: Pick<AcquireOptions, "name" | "value">,
     work: LeaderWork,
-    passed: PassedOptions,
+    passedOptions: PassedOptions,
   ) {
-    const { signal } = passed.limits(Infinity);
+    const { signal } = passedOptions.limits(Infinity);
     this.#deps = deps;
     this.#work = work;
-    this.#onError = listenerOption(passed, "onError");
+    this.#onError = listenerOption(passedOptions, "onError");
     this.#options = {
       ...election,
       kind: "leadership",
-      ttlMs: readStrictTtl(passed),
-      limits: { timeoutMs: Infinity, signal: this.#stop.signal },
+      ttlMs: readTtlRejectingTooShort(passedOptions),
+      limits: { timeoutMs: Infinity, signal: this.#stopController.signal },
       onRetry: this.#onError,
       onQueued: () => {
         this.#hasEnteredElection = true;
@@ -121,23 +123,23 @@ class Candidate implements ClientResource {
   }
 
   end(reason: RequestError): void {
-    this.#stop.abort(reason);
+    this.#stopController.abort(reason);
   }
 
-  finish(): Promise<void> {
+  stopBeforeClose(): Promise<void> {
     this.end(stoppedError("closed", "closing the client"));
     return this.ended;
   }
 
   async #run(): Promise<void> {
     const { stack, random } = this.#deps.calls.context.platform;
-    const { signal } = this.#stop;
+    const { signal } = this.#stopController;
     for (let pauseMs = PAUSE_MIN_MS; !signal.aborted;) {
       const beganMs = stack.nowMs();
       try {
         await this.#runAsLeader(await acquire(this.#deps, this.#options));
       } catch (error) {
-        if (this.#isFinal(error)) throw error;
+        if (this.#isNonRetryable(error)) throw error;
         if (!signal.aborted) this.#onError(error);
       }
       if (stack.nowMs() - beganMs >= PAUSE_MAX_MS) pauseMs = PAUSE_MIN_MS;
@@ -155,9 +157,9 @@ class Candidate implements ClientResource {
    * Whether `error` makes `lead` reject instead of retrying. An access error does so only if the
    * candidate has never entered the election, because the candidate is then probably misconfigured.
    */
-  #isFinal(error: unknown): boolean {
+  #isNonRetryable(error: unknown): boolean {
     if (!(error instanceof RequestError)) return true;
-    return FINAL_CODES.has(error.code) || (isDenied(error) && !this.#hasEnteredElection);
+    return NON_RETRYABLE_CODES.has(error.code) || (isDenied(error) && !this.#hasEnteredElection);
   }
 
   /** Runs the function during one leadership, and then resigns. */
@@ -166,37 +168,37 @@ class Candidate implements ClientResource {
     const leadership = new HeldLeadership(this.#deps.writes, holder);
     const controller = expiringAbortController(() => void lease.signal.aborted);
     const { signal } = controller;
-    const sources = [this.#stop.signal, lease.signal];
-    const abort = (): void => controller.abort(sources.find(({ aborted }) => aborted)?.reason);
+    const abortSources = [this.#stopController.signal, lease.signal];
+    const abort = (): void => controller.abort(abortSources.find(({ aborted }) => aborted)?.reason);
     const leading: Leading = {
       key: leadership.key,
       token: leadership.token,
       signal,
       proclaim: (value, options) => leadership.proclaim(value, options),
     };
-    for (const source of sources) addAbortListener(source, abort);
-    const reportLoss = (): void => {
-      if (!this.#stop.signal.aborted) this.#onError(signal.reason);
+    for (const source of abortSources) addAbortListener(source, abort);
+    const reportLostLeadership = (): void => {
+      if (!this.#stopController.signal.aborted) this.#onError(signal.reason);
     };
-    addAbortListener(signal, reportLoss);
+    addAbortListener(signal, reportLostLeadership);
     try {
-      if (!sources.some(({ aborted }) => aborted)) await this.#work(leading);
+      if (!abortSources.some(({ aborted }) => aborted)) await this.#work(leading);
     } catch (error) {
       // After an abort, `work` is likely to end by throwing. Such an error does not make `lead`
       // reject.
       if (!leading.signal.aborted) throw error;
       if (!isAbortError(error, signal)) this.#onError(error);
     } finally {
-      removeAbortListener(signal, reportLoss);
+      removeAbortListener(signal, reportLostLeadership);
       // Resign by giving up the lease. That aborts the signal passed to `work`, which stops any
       // tasks that `work` has left running.
       await lease.awaitDisposal(lease.abandon());
-      for (const source of sources) removeAbortListener(source, abort);
+      for (const source of abortSources) removeAbortListener(source, abort);
     }
   }
 
   #pause(durationMs: number): Promise<void> {
-    const { signal } = this.#stop;
+    const { signal } = this.#stopController;
     if (signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const wake = (): void => {

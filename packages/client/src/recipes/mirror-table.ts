@@ -3,7 +3,7 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { KeyEvent } from "../store/watch-options.ts";
 import type { Decoder, InvalidValueError } from "./decoder.ts";
 import type { InvalidEntry, MirrorEntry, MirrorEvent } from "./mirror-types.ts";
-import { frozen, frozenCopy, readOnlyRecord } from "./read-only.ts";
+import { shallowFrozenCopy, frozenCopy, readOnlyRecord } from "./read-only.ts";
 
 /**
  * A key with its decoded value or its validation error. A row is frozen, and is replaced when its
@@ -22,7 +22,7 @@ export class MirrorTable<Value> {
   readonly unreadChanges: Set<UnreadChanges<Value>> = new Set();
   readonly #decode: Decoder<Value>;
   readonly #rows = new Map<string, Row<Value>>();
-  #entries: readonly MirrorEntry<Value>[] | null = null;
+  #cachedValidEntries: readonly MirrorEntry<Value>[] | null = null;
 
   constructor(decode: Decoder<Value>) {
     this.#decode = decode;
@@ -37,8 +37,8 @@ export class MirrorTable<Value> {
   }
 
   entries(): readonly MirrorEntry<Value>[] {
-    this.#entries ??= Object.freeze(this.#sorted().filter((row) => "value" in row));
-    return this.#entries;
+    this.#cachedValidEntries ??= Object.freeze(this.#sorted().filter((row) => "value" in row));
+    return this.#cachedValidEntries;
   }
 
   invalidEntries(): readonly InvalidEntry[] {
@@ -47,14 +47,14 @@ export class MirrorTable<Value> {
 
   /** Decodes a record into a row. Reuses the table's existing row if the record has not changed. */
   async decodeRow(stored: StoredRecord): Promise<Row<Value>> {
-    const present = this.#rows.get(toLatin1(stored.key));
-    if (present !== undefined && isSameRecord(present.record, stored)) return present;
+    const existingRow = this.#rows.get(toLatin1(stored.key));
+    if (existingRow !== undefined && isSameRecord(existingRow.record, stored)) return existingRow;
     const record = readOnlyRecord(stored);
     const key = record.keyText();
     try {
       return frozenCopy({ key, value: await this.#decode(record), record });
     } catch (error) {
-      return frozen({ key, error: error as InvalidValueError, record });
+      return shallowFrozenCopy({ key, error: error as InvalidValueError, record });
     }
   }
 
@@ -85,8 +85,8 @@ export class MirrorTable<Value> {
     if (before === row) return;
     if (row === undefined) this.#rows.delete(id);
     else this.#rows.set(id, row);
-    this.#entries = null;
-    for (const unread of this.unreadChanges) unread.note(id, before, row);
+    this.#cachedValidEntries = null;
+    for (const unread of this.unreadChanges) unread.recordChange(id, before, row);
   }
 
   #sorted(): Row<Value>[] {
@@ -107,7 +107,7 @@ export class UnreadChanges<Value> {
     return this.#rows.size === 0 && !this.historyChanged;
   }
 
-  note(id: string, replaced: Row<Value> | undefined, after: Row<Value> | undefined): void {
+  recordChange(id: string, replaced: Row<Value> | undefined, after: Row<Value> | undefined): void {
     const { before } = this.#rows.get(id) ?? { before: replaced };
     // Forget a key that was created and deleted between two reads, so that it takes no memory.
     if (before === after) this.#rows.delete(id);

@@ -3,10 +3,10 @@ import { rejectOnThrow } from "../connection/client-calls.ts";
 import { MIRROR_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import {
-  LIMIT_OPTIONS,
+  CANCELLATION_OPTION_NAMES,
   listenerOption,
   PassedOptions,
-  wholeNumber,
+  requireWholeNumber,
   type RequestLimits,
 } from "../arguments/options-argument.ts";
 import { toRequestOptions } from "../store/call-scope.ts";
@@ -17,7 +17,7 @@ import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { Confirmations, elapsedMs, type ClockReading, readClock } from "../store/confirmations.ts";
 import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
-import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
+import { type Decoder, jsonDecoder, type Validator, toValidateFunction } from "./decoder.ts";
 import { UnreadChanges, MirrorTable, type Row } from "./mirror-table.ts";
 import type {
   InvalidEntry,
@@ -34,7 +34,7 @@ import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-const MIRROR_OPTIONS = [...LIMIT_OPTIONS, "json", "onStateChange"];
+const MIRROR_OPTIONS = [...CANCELLATION_OPTION_NAMES, "json", "onStateChange"];
 /**
  * The timeout for opening the watch. It is needed because a watch that cannot connect at all
  * reports no error.
@@ -49,7 +49,7 @@ const NO_END = "\0";
  * every 2 s. If the mirrored keys are idle, the watch's progress notification takes up to 2.5 s
  * more.
  */
-const CURRENT_MAX_AGE_MS = 6000;
+const FRESHNESS_LIMIT_MS = 6000;
 
 const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value: undefined });
 
@@ -70,7 +70,7 @@ export async function mirror<Value>(
 export class LiveMirror<Value> implements Mirror<Value> {
   readonly #deps: ClientDependencies;
   readonly #keys: Keys;
-  readonly #includes: (id: string) => boolean;
+  readonly #isMirroredKey: (latin1Key: string) => boolean;
   readonly #limits: RequestLimits;
   readonly #table: MirrorTable<Value>;
   readonly #task: BackgroundTask<MirrorState>;
@@ -95,20 +95,22 @@ export class LiveMirror<Value> implements Mirror<Value> {
     defaultDecoder: Decoder<unknown>,
   ) {
     const range = keysArgument(keys);
-    const passed = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_RULES);
-    this.#limits = deps.calls.limitsOf(passed);
-    const [first, end] = [toLatin1(range.key), toLatin1(range.rangeEnd)];
+    const passedOptions = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_RULES);
+    this.#limits = deps.calls.limitsOf(passedOptions);
+    const [startKey, end] = [toLatin1(range.key), toLatin1(range.rangeEnd)];
     this.#deps = deps;
     // Copy the range, because the caller may reuse its own object and buffers.
     this.#keys = rangeToKeys(range);
-    this.#includes = (id) =>
-      end === "" ? id === first : id >= first && (end === NO_END || id < end);
-    this.#table = new MirrorTable(decoderOption(passed, defaultDecoder) as Decoder<Value>);
+    this.#isMirroredKey = (latin1Key) =>
+      end === ""
+        ? latin1Key === startKey
+        : latin1Key >= startKey && (end === NO_END || latin1Key < end);
+    this.#table = new MirrorTable(decoderOption(passedOptions, defaultDecoder) as Decoder<Value>);
     this.#task = new BackgroundTask<MirrorState>(deps.calls, {
       subject: "the mirror",
       failedState: "disconnected",
       signal: this.#limits.signal,
-      onStateChange: listenerOption(passed, "onStateChange"),
+      onStateChange: listenerOption(passedOptions, "onStateChange"),
     });
     this.#age = new MirrorAge(deps.calls.context.platform, {
       revision: () => this.#revision,
@@ -146,7 +148,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   async start(): Promise<this> {
     await this.#task.start(async () => {
       await this.#load();
-      await this.#follow();
+      await this.#watchAndApplyChanges();
     });
     return this;
   }
@@ -178,19 +180,19 @@ export class LiveMirror<Value> implements Mirror<Value> {
   waitFor(revision: number, options?: unknown): Promise<void> {
     return rejectOnThrow(() => {
       const { calls } = this.#deps;
-      const wanted = wholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
-      const limits = calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+      const targetRevision = requireWholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
+      const limits = calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
       const { lineage } = calls.context.nodes;
       const isDone = (): boolean => {
-        requireLineage(lineage);
+        throwIfLineageEnded(lineage);
         // After a restore, the mirror's revision belongs to the old lineage until the mirror has
-        // reloaded, and cannot be compared with `wanted`.
-        return this.#lineage === lineage && this.#revision >= wanted;
+        // reloaded, and cannot be compared with `targetRevision`.
+        return this.#lineage === lineage && this.#revision >= targetRevision;
       };
       return this.#task.wait({
         isDone,
         limits,
-        goal: `revision ${wanted}`,
+        goal: `revision ${targetRevision}`,
         outcome: "notApplied",
       });
     });
@@ -206,8 +208,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   #row(key: ByteSource): Row<Value> | undefined {
-    const id = toLatin1(keyArgument(key));
-    if (this.#includes(id)) return this.#table.get(id);
+    const latin1Key = toLatin1(keyArgument(key));
+    if (this.#isMirroredKey(latin1Key)) return this.#table.get(latin1Key);
     throw invalidArgument("key", key, "one of the mirrored keys, with its prefix");
   }
 
@@ -221,7 +223,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     for await (const record of records) {
       rows.set(toLatin1(record.key), await this.#table.decodeRow(record));
     }
-    requireLineage(lineage);
+    throwIfLineageEnded(lineage);
     if (signal.aborted) return;
     this.#table.replace(rows);
     if (this.#lineage !== lineage) {
@@ -238,7 +240,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     this.#task.recheckWaits();
   }
 
-  async #follow(): Promise<void> {
+  async #watchAndApplyChanges(): Promise<void> {
     const { calls, watches } = this.#deps;
     const { signal } = this.#task;
     const onDisconnect = (error: RequestError): void => {
@@ -290,31 +292,34 @@ export class LiveMirror<Value> implements Mirror<Value> {
     if (this.#age.checkFreshness()) {
       if (task.state !== "current") task.reportSuccess("current");
     } else if ((task.error as RequestError | null)?.code !== "tooStale") {
-      const message = `the mirror was last known to be up to date more than ${CURRENT_MAX_AGE_MS} ms ago: its node, the cluster or this program is slow`;
+      const message = `the mirror was last known to be up to date more than ${FRESHNESS_LIMIT_MS} ms ago: its node, the cluster or this program is slow`;
       task.reportFailure(new RequestError("tooStale", "notApplied", { message }));
     }
   }
 }
 
 /** @throws RequestError `invalid`. */
-function decoderOption(passed: PassedOptions, defaultDecoder: Decoder<unknown>): Decoder<unknown> {
-  if (!passed.isChosen("json")) return defaultDecoder;
-  const json = passed.get("json");
-  return jsonDecoder(validatorArgument(json === true ? null : (json as Validator<unknown>)));
+function decoderOption(
+  passedOptions: PassedOptions,
+  defaultDecoder: Decoder<unknown>,
+): Decoder<unknown> {
+  if (!passedOptions.isEnabled("json")) return defaultDecoder;
+  const json = passedOptions.get("json");
+  return jsonDecoder(toValidateFunction(json === true ? null : (json as Validator<unknown>)));
 }
 
 /**
  * @throws RequestError `historyChanged` if the client has seen a restore or recovery end this
  * lineage.
  */
-function requireLineage({ endedBy }: PinnedLineage): void {
-  if (endedBy !== null) throw historyChangedError(endedBy);
+function throwIfLineageEnded({ endReason }: PinnedLineage): void {
+  if (endReason !== null) throw historyChangedError(endReason);
 }
 
 /** The parts of a mirror that its age depends on. */
 interface AgeSource {
   revision(): number;
-  /** Called when the age may have crossed {@link CURRENT_MAX_AGE_MS}, in either direction. */
+  /** Called when the age may have crossed {@link FRESHNESS_LIMIT_MS}, in either direction. */
   updateState(): void;
 }
 
@@ -327,7 +332,7 @@ class MirrorAge {
    * Records when each recent revision was known to be the cluster's latest. Null before the first
    * load.
    */
-  #confirmations: Confirmations | null = null;
+  #revisionConfirmations: Confirmations | null = null;
   #lastUpToDateAt: ClockReading;
   #timer: StackTimer | null = null;
 
@@ -342,9 +347,10 @@ class MirrorAge {
    * any timer has fired.
    */
   get ms(): number {
-    const known = this.#lastUpToDateAt;
+    const previousUpToDateAt = this.#lastUpToDateAt;
     this.#lastUpToDateAt =
-      this.#confirmations?.lastUpToDateAt(this.#mirror.revision(), known) ?? known;
+      this.#revisionConfirmations?.lastUpToDateAt(this.#mirror.revision(), previousUpToDateAt) ??
+      previousUpToDateAt;
     return Math.ceil(elapsedMs(this.#lastUpToDateAt, this.#platform));
   }
 
@@ -352,7 +358,7 @@ class MirrorAge {
   recordLoad(lineage: PinnedLineage, readStartedAt: ClockReading): void {
     this.stop();
     this.#lastUpToDateAt = readStartedAt;
-    this.#confirmations = Confirmations.of(lineage);
+    this.#revisionConfirmations = Confirmations.of(lineage);
   }
 
   /**
@@ -360,12 +366,12 @@ class MirrorAge {
    * change.
    */
   checkFreshness(): boolean {
-    const leftMs = CURRENT_MAX_AGE_MS - this.ms;
+    const leftMs = FRESHNESS_LIMIT_MS - this.ms;
     if (leftMs < 0) {
-      this.#confirmations?.listeners.add(this.#updateState);
+      this.#revisionConfirmations?.listeners.add(this.#updateState);
       return false;
     }
-    this.#confirmations?.listeners.delete(this.#updateState);
+    this.#revisionConfirmations?.listeners.delete(this.#updateState);
     this.#timer ??= this.#platform.stack.after(leftMs + 1, () => {
       this.#timer = null;
       this.#updateState();
@@ -377,7 +383,7 @@ class MirrorAge {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#confirmations?.listeners.delete(this.#updateState);
+    this.#revisionConfirmations?.listeners.delete(this.#updateState);
   }
 }
 

@@ -32,7 +32,7 @@ class ReadOnlyRecord implements StoredRecord {
   #value: Uint8Array | null = null;
 
   /** Own, enumerable properties, so that the record is printed and cloned like any other. */
-  static readonly #BYTES: PropertyDescriptorMap = {
+  static readonly #KEY_AND_VALUE_GETTERS: PropertyDescriptorMap = {
     key: {
       enumerable: true,
       get(this: ReadOnlyRecord) {
@@ -49,7 +49,7 @@ class ReadOnlyRecord implements StoredRecord {
 
   constructor(record: StoredRecord) {
     this.#record = #record in record ? record.#record : record;
-    Object.defineProperties(this, ReadOnlyRecord.#BYTES);
+    Object.defineProperties(this, ReadOnlyRecord.#KEY_AND_VALUE_GETTERS);
     this.createRevision = record.createRevision;
     this.modRevision = record.modRevision;
     this.version = record.version;
@@ -110,7 +110,7 @@ export function frozenCopy<Root extends object>(root: Root): Root {
 }
 
 /** A shallow frozen copy of an object whose fields are already read-only. */
-export function frozen<Source extends object>(source: Source): Source {
+export function shallowFrozenCopy<Source extends object>(source: Source): Source {
   return copyFieldsAndFreeze({}, source, (field) => field) as Source;
 }
 
@@ -135,8 +135,8 @@ function copyFieldsAndFreeze(
     else if (field instanceof ReadOnlyRecord) get = () => new ReadOnlyRecord(field);
     else if (isBytes(field)) get = () => copyBytes(field);
     hasGetters ||= get !== null;
-    const access = get === null ? { value: copyValue(field) } : { get };
-    Reflect.defineProperty(copy, name, { enumerable, ...access });
+    const valueOrGetter = get === null ? { value: copyValue(field) } : { get };
+    Reflect.defineProperty(copy, name, { enumerable, ...valueOrGetter });
   }
   if (hasGetters && !(inspect.custom in copy)) {
     setInspectView(copy, () => (Array.isArray(copy) ? [...(copy as unknown[])] : { ...copy }));

@@ -6,12 +6,12 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import { REGISTER_RULES } from "../arguments/foreign-options.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import {
-  LIMIT_OPTIONS,
+  CANCELLATION_OPTION_NAMES,
   listenerOption,
   PassedOptions,
   type RequestLimits,
 } from "../arguments/options-argument.ts";
-import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
+import { trackRemainingLimits, toRequestOptions } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { setInspectView } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -94,8 +94,8 @@ export interface Registration extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-const REGISTER_OPTIONS = [...LIMIT_OPTIONS, "id", "ttlMs", "onStateChange"];
-const TTL_MS = 10_000;
+const REGISTER_OPTIONS = [...CANCELLATION_OPTION_NAMES, "id", "ttlMs", "onStateChange"];
+const TTL_DEFAULT_MS = 10_000;
 
 /** Resolves when the instance is registered. */
 export async function register(
@@ -104,8 +104,8 @@ export async function register(
   value: ByteSource,
   options: OrDefault<RegisterOptions>,
 ): Promise<Registration> {
-  const passed = new PassedOptions(options, REGISTER_OPTIONS, REGISTER_RULES);
-  return await new LiveRegistration(deps, servicePrefix(service), value, passed).start();
+  const passedOptions = new PassedOptions(options, REGISTER_OPTIONS, REGISTER_RULES);
+  return await new LiveRegistration(deps, servicePrefix(service), value, passedOptions).start();
 }
 
 /**
@@ -137,23 +137,31 @@ class LiveRegistration implements Registration {
   #lastOwnedLineage: PinnedLineage | null = null;
   #isSuperseded = false;
   /** Ends the wait for a change of the key. */
-  #interrupt: JoinedSignal | null = null;
+  #cancelWaitSignal: JoinedSignal | null = null;
 
-  constructor(deps: ClientDependencies, prefix: string, value: ByteSource, passed: PassedOptions) {
+  constructor(
+    deps: ClientDependencies,
+    prefix: string,
+    value: ByteSource,
+    passedOptions: PassedOptions,
+  ) {
     const { stack, random } = deps.calls.context.platform;
-    const limits = deps.calls.limitsOf(passed);
-    this.id = validateName("id", passed.get("id") ?? `${hexDigits(random)}${hexDigits(random)}`);
+    const limits = deps.calls.limitsOf(passedOptions);
+    this.id = validateName(
+      "id",
+      passedOptions.get("id") ?? `${randomHexDigits(random)}${randomHexDigits(random)}`,
+    );
     this.key = `${prefix}${this.id}`;
     keyArgument(this.key);
     this.#deps = deps;
-    this.#ttlMs = ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
-    this.#remainingStartupLimits = limitsLeft(stack, limits);
+    this.#ttlMs = ttlArgument(passedOptions.get("ttlMs")) ?? TTL_DEFAULT_MS;
+    this.#remainingStartupLimits = trackRemainingLimits(stack, limits);
     this.#desired = { value: valueArgument(value), version: 1 };
     this.#task = new BackgroundTask<RegistrationState>(deps.calls, {
       subject: `the registration of ${this.key}`,
       failedState: "registering",
       signal: limits.signal,
-      onStateChange: listenerOption(passed, "onStateChange"),
+      onStateChange: listenerOption(passedOptions, "onStateChange"),
     });
     addAbortListener(this.#task.signal, () => {
       // A null error means that `deregister` ended the task. That method revokes the leases, so
@@ -187,11 +195,13 @@ class LiveRegistration implements Registration {
   update(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void> {
     return rejectOnThrow(() => {
       const desired = { value: valueArgument(value), version: this.#desired.version + 1 };
-      const limits = this.#deps.calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+      const limits = this.#deps.calls.limitsOf(
+        new PassedOptions(options, CANCELLATION_OPTION_NAMES),
+      );
       const isCanceled = this.state === "closed" || limits.signal?.aborted === true;
       if (!isCanceled) {
         this.#desired = desired;
-        this.#interrupt?.abort();
+        this.#cancelWaitSignal?.abort();
       }
       const isDone = (): boolean => {
         if (this.#storedVersion >= desired.version) return true;
@@ -206,7 +216,7 @@ class LiveRegistration implements Registration {
 
   async deregister(options: OrDefault<RequestOptions> = {}): Promise<void> {
     const { calls, leases } = this.#deps;
-    calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+    calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
     this.#task.end(null);
     // Revoking is safe: a successor's key has a different lease, and our own in-flight writes fail
     // once their lease is gone.
@@ -226,15 +236,15 @@ class LiveRegistration implements Registration {
     const { lineage } = calls.context.nodes;
     const lease = await this.#ensureLease();
     const { value, version } = this.#desired;
-    const read = await reads.list(this.key, this.#limits());
-    const [found = null] = read.kvs;
-    let { revision } = read;
-    if (lineage.endedBy !== null) return;
-    this.#isSuperseded = found !== null && this.#isSupersededBy(found, lineage);
+    const readResult = await reads.list(this.key, this.#requestOptions());
+    const [currentRecord = null] = readResult.kvs;
+    let { revision } = readResult;
+    if (lineage.endReason !== null) return;
+    this.#isSuperseded = currentRecord !== null && this.#isSupersededBy(currentRecord, lineage);
     if (!this.#isSuperseded) {
-      const written = await this.#repairKey(found, value, lease);
-      if (written?.succeeded === false) return;
-      revision = written?.revision ?? revision;
+      const putResult = await this.#repairKey(currentRecord, value, lease);
+      if (putResult?.succeeded === false) return;
+      revision = putResult?.revision ?? revision;
       this.#lastOwnedLineage = lineage;
       this.#storedVersion = version;
     }
@@ -246,17 +256,20 @@ class LiveRegistration implements Registration {
 
   /** Writes the key unless it already has this value and lease, in which case the result is null. */
   async #repairKey(
-    found: StoredRecord | null,
+    currentRecord: StoredRecord | null,
     value: Uint8Array,
     lease: Lease,
   ): Promise<ConditionalPutResult | null> {
-    if (found?.lease === lease.id) {
-      if (Buffer.compare(found.value, value) === 0) return null;
+    if (currentRecord?.lease === lease.id) {
+      if (Buffer.compare(currentRecord.value, value) === 0) return null;
     } else if (this.#task.state === "registered") {
       const message = `${this.key} was deleted or detached from its lease`;
       this.#task.reportFailure(new RequestError("leaseNotFound", "notApplied", { message }));
     }
-    return await this.#deps.writes.putIf(found, this.key, value, { ...this.#limits(), lease });
+    return await this.#deps.writes.putIf(currentRecord, this.key, value, {
+      ...this.#requestOptions(),
+      lease,
+    });
   }
 
   /**
@@ -272,7 +285,7 @@ class LiveRegistration implements Registration {
 
   async #ensureLease(): Promise<Lease> {
     if (this.#lease?.signal.aborted === false) return this.#lease;
-    const lease = await this.#deps.leases.grant(this.#ttlMs, this.#limits());
+    const lease = await this.#deps.leases.grant(this.#ttlMs, this.#requestOptions());
     this.#lease = lease;
     this.#ownLeases.add(lease.id);
     // The registration may have been closed between the reply and this line.
@@ -285,11 +298,14 @@ class LiveRegistration implements Registration {
     return lease;
   }
 
-  /** Resolves when the key changes, the lease ends, the program has a new value or the watch is denied. */
+  /**
+   * Resolves when the key changes, the lease ends, the program has a new value or the watch is
+   * denied.
+   */
   async #untilChanged(revision: number, lease: Lease): Promise<void> {
     const interrupt = new JoinedSignal(this.#task.signal, lease.signal);
     const { signal } = interrupt;
-    this.#interrupt = interrupt;
+    this.#cancelWaitSignal = interrupt;
     const onDisconnect = (error: RequestError): void => {
       if (isDenied(error)) interrupt.abort();
     };
@@ -304,7 +320,7 @@ class LiveRegistration implements Registration {
     }
   }
 
-  #limits(): RequestOptions {
+  #requestOptions(): RequestOptions {
     const { hasSucceededOnce, signal } = this.#task;
     const limits = hasSucceededOnce
       ? { timeoutMs: this.#deps.calls.timeoutMs }
@@ -313,7 +329,7 @@ class LiveRegistration implements Registration {
   }
 }
 
-function hexDigits(random: () => number): string {
+function randomHexDigits(random: () => number): string {
   return Math.floor(random() * 2 ** 32)
     .toString(16)
     .padStart(8, "0");
@@ -328,10 +344,10 @@ export function servicePrefix(service: unknown): string {
  * Rejects slashes, so that one service's keys cannot fall under another's prefix.
  * @throws RequestError `invalid` or `tooLarge`.
  */
-function validateName(argument: string, name: unknown): string {
+function validateName(argumentName: string, name: unknown): string {
   if (typeof name !== "string" || name === "" || name.includes("/")) {
     throw invalidArgument(
-      argument,
+      argumentName,
       name,
       `a name without a slash (the key is ${SERVICES_PREFIX}SERVICE/ID)`,
     );

@@ -1,6 +1,6 @@
 import type { StackTimer } from "@quorate/wire/net";
 import {
-  LIMIT_OPTIONS,
+  CANCELLATION_OPTION_NAMES,
   limitsAfter,
   type PassedOptions,
   type RequestLimits,
@@ -15,13 +15,13 @@ import { quotedKey } from "./decoder.ts";
 import { KeyQueue, type Turn } from "./key-queue.ts";
 import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
-export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttempts"];
+export const TRANSACT_OPTIONS: readonly string[] = [...CANCELLATION_OPTION_NAMES, "maxAttempts"];
 
 /**
  * No attempt should run during this final fraction of the timeout. If a commit timed out, its
  * outcome would be `unknown`.
  */
-const RESERVE_FRACTION = 0.1;
+const DEADLINE_MARGIN_FRACTION = 0.1;
 /**
  * A call may hold up its key's queue for this long while the application's callback runs. After
  * that, later calls may overtake it. A retry gets extra time: twice the callback's previous
@@ -32,12 +32,12 @@ const OVERTAKE_AFTER_MS = 100;
  * Once this many of its retries have lost to other writers, a call moves to the back of the queue,
  * and gets no extra time for its callback.
  */
-const PRIORITY_MAX_LOSSES = 3;
+const CONFLICTS_BEFORE_DEMOTION = 3;
 /**
  * After this many consecutive conflicts a call counts as starving, and its retries stop extending
  * its timeout. The limit is high because busy clients that compete for a key take turns at winning.
  */
-const TOLERATED_CONFLICTS = 100;
+const STARVING_AFTER_CONFLICTS = 100;
 
 /**
  * The queues by client context and key. All namespaces of a client have the same context, and so
@@ -103,16 +103,16 @@ export class RetriedCall {
    * The number of retries that ended in a conflict. A retry is not counted if its callback was
    * quick and it started from the value that the previous call in the queue was writing.
    */
-  #lostConflicts = 0;
+  #conflictedRetries = 0;
   #lastCallbackDurationMs = 0;
   #shortestAttemptMs = Infinity;
 
   /** Call {@link run} next. @throws RequestError `invalid` or `closed`. */
-  constructor(calls: ClientCalls, passed: PassedOptions) {
+  constructor(calls: ClientCalls, options: PassedOptions) {
     this.#calls = calls;
-    this.#maxAttempts = passed.count("maxAttempts", 1) ?? Infinity;
-    this.#limits = calls.limitsOf(passed);
-    this.#hasExplicitTimeout = passed.get("timeoutMs") !== null;
+    this.#maxAttempts = options.integer("maxAttempts", 1) ?? Infinity;
+    this.#limits = calls.limitsOf(options);
+    this.#hasExplicitTimeout = options.get("timeoutMs") !== null;
     this.#startMs = this.#nowMs();
     this.#scope = new CallScope(calls, { ...this.#limits, timeoutMs: Infinity }, "the transaction");
     this.#timer = this.#watchDeadline();
@@ -129,10 +129,10 @@ export class RetriedCall {
   }
 
   /** Runs the application's callback, unless the call ends first. */
-  async invoke<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+  async runCallback<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const startMs = this.#nowMs();
     const extraMs =
-      this.#lostConflicts < PRIORITY_MAX_LOSSES ? 2 * this.#lastCallbackDurationMs : 0;
+      this.#conflictedRetries < CONFLICTS_BEFORE_DEMOTION ? 2 * this.#lastCallbackDurationMs : 0;
     const overtakeAfterMs = Math.min(OVERTAKE_AFTER_MS + extraMs, this.#calls.timeoutMs / 2);
     const timer = this.#turn?.releaseAfter(overtakeAfterMs);
     try {
@@ -195,15 +195,15 @@ export class RetriedCall {
     const mayJoinChain = isUpdate && this.attempt < this.#maxAttempts;
     const turn = await this.#scope.race(
       () =>
-        new Promise<Turn>((start) =>
-          queue.wait(ticket, mayJoinChain, (given) => start((this.#turn = given))),
+        new Promise<Turn>((resolve) =>
+          queue.wait(ticket, mayJoinChain, (grantedTurn) => resolve((this.#turn = grantedTurn))),
         ),
     );
-    const pauseMs = this.attempt > 1 ? turn.pauseMs : 0;
+    const pauseMs = this.attempt > 1 ? turn.backoffMs : 0;
     // The first attempt's duration is not representative: it may have waited for a connection or a
     // leader.
-    const neededMs = this.attempt > 2 ? this.#shortestAttemptMs : 0;
-    if (this.#wouldEndNearDeadline(pauseMs + neededMs)) {
+    const expectedAttemptMs = this.attempt > 2 ? this.#shortestAttemptMs : 0;
+    if (this.#wouldEndNearDeadline(pauseMs + expectedAttemptMs)) {
       if (this.#lastConflict !== null) throw this.#gaveUpError(this.#lastConflict, "timeoutMs");
       if (queue.hasHadMultipleCalls) throw this.#timeoutError(true);
     }
@@ -212,9 +212,10 @@ export class RetriedCall {
 
   /** @throws RequestError if that was the last attempt. */
   #handleConflict(conflict: Conflict): void {
-    const isSlow = this.#lastCallbackDurationMs > OVERTAKE_AFTER_MS;
-    const isLostConflict = this.attempt > 1 && (isSlow || this.#turn?.baseState === null);
-    if (isLostConflict) this.#lostConflicts += 1;
+    const isCallbackSlow = this.#lastCallbackDurationMs > OVERTAKE_AFTER_MS;
+    const isConflictedRetry =
+      this.attempt > 1 && (isCallbackSlow || this.#turn?.baseState === null);
+    if (isConflictedRetry) this.#conflictedRetries += 1;
     this.#endTurn("conflict");
     this.#lastConflict = conflict;
     if (this.attempt >= this.#maxAttempts) {
@@ -225,8 +226,8 @@ export class RetriedCall {
     // Move this call to the back of the queue: the calls behind it may succeed where it keeps
     // conflicting.
     if (
-      isLostConflict &&
-      (isSlow || this.#lostConflicts >= PRIORITY_MAX_LOSSES) &&
+      isConflictedRetry &&
+      (isCallbackSlow || this.#conflictedRetries >= CONFLICTS_BEFORE_DEMOTION) &&
       position.queue.size > 1
     ) {
       position.ticket = position.queue.rejoin();
@@ -234,13 +235,14 @@ export class RetriedCall {
     }
   }
 
-  #isStarving({ conflicts, size }: KeyQueue): boolean {
+  #isStarving({ conflictsSinceCommit, size }: KeyQueue): boolean {
     return (
-      this.#lostConflicts > TOLERATED_CONFLICTS ||
-      conflicts > TOLERATED_CONFLICTS + PRIORITY_MAX_LOSSES * size ||
+      this.#conflictedRetries > STARVING_AFTER_CONFLICTS ||
+      conflictsSinceCommit > STARVING_AFTER_CONFLICTS + CONFLICTS_BEFORE_DEMOTION * size ||
       // A call with a slow callback is likely to conflict every time, and its caller should learn
       // that soon.
-      (this.#lostConflicts + 1) * this.#lastCallbackDurationMs >= effectiveTimeoutMs(this.#limits)
+      (this.#conflictedRetries + 1) * this.#lastCallbackDurationMs >=
+        effectiveTimeoutMs(this.#limits)
     );
   }
 
@@ -275,12 +277,12 @@ export class RetriedCall {
   }
 
   /**
-   * Whether work that takes `durationMs` would run into the last {@link RESERVE_FRACTION} of the
-   * timeout.
+   * Whether work that takes `durationMs` would run into the last {@link DEADLINE_MARGIN_FRACTION}
+   * of the timeout.
    */
   #wouldEndNearDeadline(durationMs: number): boolean {
-    const reserveMs = effectiveTimeoutMs(this.#limits) * RESERVE_FRACTION;
-    return reserveMs < Infinity && this.#nowMs() + durationMs > this.#deadlineMs() - reserveMs;
+    const marginMs = effectiveTimeoutMs(this.#limits) * DEADLINE_MARGIN_FRACTION;
+    return marginMs < Infinity && this.#nowMs() + durationMs > this.#deadlineMs() - marginMs;
   }
 
   #watchDeadline(): StackTimer {
@@ -294,7 +296,7 @@ export class RetriedCall {
 
   #timeoutError(isWaitingForTurn: boolean): RequestError {
     const advice =
-      (this.#position?.queue.conflicts ?? 0) > 0
+      (this.#position?.queue.conflictsSinceCommit ?? 0) > 0
         ? ", which other writers keep changing: raise timeoutMs, or have all writers hold a lock"
         : ": check that the cluster is available, or raise timeoutMs";
     const queueReason =

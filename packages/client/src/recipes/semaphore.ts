@@ -1,9 +1,9 @@
 import type { ByteSource } from "../arguments/byte-argument.ts";
-import { wholeNumber } from "../arguments/options-argument.ts";
+import { requireWholeNumber } from "../arguments/options-argument.ts";
 import { Contenders } from "../locks/contenders.ts";
 import { HeldLock, type Lock, parseLockOptions, type LockOptions } from "../locks/lock.ts";
 import {
-  limitValue,
+  encodeSemaphoreLimit,
   acquire,
   tryAcquire,
   type AcquireOptions,
@@ -42,7 +42,9 @@ export function createSemaphore(
   limit: number,
 ): Semaphore {
   const { name: nameBytes } = new Contenders(name);
-  const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
+  const value = encodeSemaphoreLimit(
+    requireWholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER),
+  );
   const parsePermitOptions = (
     options: OrDefault<LockOptions>,
     timeoutMs: number,

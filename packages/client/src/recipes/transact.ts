@@ -14,7 +14,7 @@ import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
 import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
 import { ENTRY_DATA_MAX_BYTES, type KeyRange, type LeaseId, LIMITS } from "@quorate/wire";
-import { UNCONDITIONAL_RULES, VALUE_RULES } from "../arguments/foreign-options.ts";
+import { UNCONDITIONAL_WRITE_RULES, COMMON_PUT_RULES } from "../arguments/foreign-options.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { leaseArgument } from "../store/lease-argument.ts";
@@ -30,9 +30,9 @@ import type { OrDefault } from "../arguments/or-default.ts";
  * The most conditions or operations that any cluster allows in a transaction. The leader also
  * enforces its own `max-txn-ops`.
  */
-const STEPS_MAX: number = LIMITS.longTransactionOperations.value;
+const TXN_OPERATIONS_MAX: number = LIMITS.longTransactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
-const PUT_RULES = [...VALUE_RULES, ...UNCONDITIONAL_RULES];
+const PUT_OPTION_RULES = [...COMMON_PUT_RULES, ...UNCONDITIONAL_WRITE_RULES];
 /**
  * If a commit fails, extra reads in its failure branch identify the conflicting keys. These reads
  * are called probes. A commit above this size has no probes, because they would send every key of
@@ -107,7 +107,7 @@ async function runOnce<Result>(
   const tx = new TxAttempt(calls, call);
   let result: Result;
   try {
-    result = await call.invoke(() => run(tx));
+    result = await call.runCallback(() => run(tx));
   } catch (error) {
     if (tx.reads.compactionConflict !== null && !call.signal.aborted) {
       return tx.reads.compactionConflict;
@@ -119,14 +119,20 @@ async function runOnce<Result>(
   if (tx.reads.compactionConflict !== null) return tx.reads.compactionConflict;
   const ttlsMs = tx.prepareCommit();
   if (ttlsMs === null) return { result };
-  const commit = await writes.ttlLeases.write(ttlsMs, call.remainingLimits(), (leaseOf, limits) => {
-    // The signal aborts if the cluster was restored or recovered. The revisions in the conditions
-    // could then refer to other values.
-    call.signal.throwIfAborted();
-    return writes.txn(tx.branches(leaseOf), toRequestOptions(limits)).catch((error: unknown) => {
-      throw tx.explainError(error);
-    });
-  });
+  const commit = await writes.ttlLeases.write(
+    ttlsMs,
+    call.remainingLimits(),
+    (leaseForTtl, limits) => {
+      // The signal aborts if the cluster was restored or recovered. The revisions in the conditions
+      // could then refer to other values.
+      call.signal.throwIfAborted();
+      return writes
+        .txn(tx.buildCommit(leaseForTtl), toRequestOptions(limits))
+        .catch((error: unknown) => {
+          throw tx.explainError(error);
+        });
+    },
+  );
   return commit.succeeded ? { result } : tx.reads.buildConflict(commit.responses);
 }
 
@@ -192,17 +198,17 @@ class TxAttempt implements Tx {
   put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {
     this.#requireOpen();
     const [keyBytes, valueBytes] = [keyArgument(key), valueArgument(value)];
-    let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_RULES));
-    const earlier = this.#writes.get(keyId(keyBytes));
+    let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_OPTION_RULES));
+    const earlierWrite = this.#writes.get(keyId(keyBytes));
     // `ignoreLease` keeps the key's current lease. If this attempt has already written the key,
     // that write's lease is the current one. Copy it here, because only the last write of a key is
     // sent.
-    if (earlier !== undefined && expiry.ignoreLease) {
-      if (earlier.put === null) {
+    if (earlierWrite !== undefined && expiry.ignoreLease) {
+      if (earlierWrite.put === null) {
         const message = `ignoreLease needs a key, but the transaction deleted ${quotedKey(keyBytes)}`;
         throw new RequestError("keyNotFound", "notApplied", { message });
       }
-      expiry = earlier.put;
+      expiry = earlierWrite.put;
     }
     this.#writes.set(keyId(keyBytes), { key: keyBytes, put: { ...expiry, value: valueBytes } });
   }
@@ -220,7 +226,7 @@ class TxAttempt implements Tx {
   }
 
   /**
-   * Checks that the attempt can be committed, and returns the TTLs of its puts. {@link branches}
+   * Checks that the attempt can be committed, and returns the TTLs of its puts. {@link buildCommit}
    * needs a lease for each TTL. Returns null if there is nothing to commit.
    * @throws RequestError `invalid`, `tooManyOperations` or `tooLarge`.
    */
@@ -232,9 +238,14 @@ class TxAttempt implements Tx {
     }
     const writes = [...this.#writes.values()];
     if (writes.length === 0) return null;
-    requireAtMost("tooManyOperations", writes.length, STEPS_MAX, "writes # keys");
+    requireAtMost("tooManyOperations", writes.length, TXN_OPERATIONS_MAX, "writes # keys");
     const readsMessage = "writes, and has read # keys and ranges, counting each key in a range";
-    requireAtMost("tooManyOperations", this.reads.conditions.length, STEPS_MAX, readsMessage);
+    requireAtMost(
+      "tooManyOperations",
+      this.reads.conditions.length,
+      TXN_OPERATIONS_MAX,
+      readsMessage,
+    );
     requireAtMost("tooLarge", sizeOf(writes), ENTRY_DATA_MAX_BYTES, "writes # bytes");
     return writes.flatMap(({ put }) => put?.ttlMs ?? []);
   }
@@ -249,12 +260,12 @@ class TxAttempt implements Tx {
     return new RequestError(error.code, error.outcome, { message, attempts: error.attempts });
   }
 
-  branches(
-    leaseOf: (ttlMs: number) => LeaseId,
-  ): Branches<Step<unknown>[], ReturnType<TxReads["probes"]>> {
+  buildCommit(
+    leaseForTtl: (ttlMs: number) => LeaseId,
+  ): Branches<Step<unknown>[], ReturnType<TxReads["conflictProbes"]>> {
     const success = [...this.#writes.values()].map(({ key, put }) => {
       if (put === null) return deleteRange(key);
-      const lease = put.ttlMs === null ? put.lease : leaseOf(put.ttlMs);
+      const lease = put.ttlMs === null ? put.lease : leaseForTtl(put.ttlMs);
       return putOperation(key, put.value, { lease, ignoreLease: put.ignoreLease });
     });
     const compare = this.reads.conditions;
@@ -262,7 +273,7 @@ class TxAttempt implements Tx {
       (sum, { key, rangeEnd }) => sum + key.length + rangeEnd.length,
       sizeOf([...this.#writes.values()]),
     );
-    const failure = sizeBytes <= PROBED_COMMIT_MAX_BYTES ? this.reads.probes() : [];
+    const failure = sizeBytes <= PROBED_COMMIT_MAX_BYTES ? this.reads.conflictProbes() : [];
     return { compare, success, failure };
   }
 
@@ -272,12 +283,12 @@ class TxAttempt implements Tx {
   }
 }
 
-export function expiryOptions(passed: PassedOptions): Expiry {
-  const lease = passed.get("lease");
+export function expiryOptions(options: PassedOptions): Expiry {
+  const lease = options.get("lease");
   return {
-    ttlMs: ttlOption(passed),
+    ttlMs: ttlOption(options),
     lease: lease === null ? null : leaseArgument("lease", lease),
-    ignoreLease: passed.flag("ignoreLease", false),
+    ignoreLease: options.flag("ignoreLease", false),
   };
 }
 
@@ -295,37 +306,41 @@ function requireNoOptions(options: unknown): void {
  * them would give a wrong result.
  */
 function limitOption(options: OrDefault<TxListOptions> | undefined): number {
-  const limit = new PassedOptions(options, ["limit"]).count("limit", 0) ?? 0;
-  const other = Object.keys(options ?? {}).find((name) => name !== "limit");
-  if (other === undefined) return limit;
-  throw invalidArgument("options", other, "limit, the only option of tx.list");
+  const limit = new PassedOptions(options, ["limit"]).integer("limit", 0) ?? 0;
+  const unsupportedOption = Object.keys(options ?? {}).find((name) => name !== "limit");
+  if (unsupportedOption === undefined) return limit;
+  throw invalidArgument("options", unsupportedOption, "limit, the only option of tx.list");
 }
 
 function sizeOf(writes: readonly Write[]): number {
   return writes.reduce((sum, { key, put }) => sum + key.length + (put?.value.length ?? 0), 0);
 }
 
-function misuseError(what: string): RequestError {
-  const message = `the transaction's function ${what}: await everything that uses tx inside it`;
+function misuseError(mistake: string): RequestError {
+  const message = `the transaction's function ${mistake}: await everything that uses tx inside it`;
   return new RequestError("invalid", "notApplied", { message });
 }
 
-/** Throws if `count` exceeds `max`. In the error message, the `#` in `what` is replaced by `count`. */
+/**
+ * Throws if `count` exceeds `max`. In the error message, the `#` in `messageTemplate` is replaced
+ * by `count`.
+ */
 function requireAtMost(
   code: "tooManyOperations" | "tooLarge",
   count: number,
   max: number,
-  what: string,
+  messageTemplate: string,
 ): void {
   if (count <= max) return;
-  const message = `the transaction ${what.replace("#", String(count))}; the limit is ${max}: split it into several`;
+  const message = `the transaction ${messageTemplate.replace("#", String(count))}; the limit is ${max}: split it into several`;
   throw new RequestError(code, "notApplied", { message });
 }
 
-function contains({ key: first, rangeEnd }: KeyRange, key: Uint8Array): boolean {
-  if (rangeEnd.byteLength === 0) return Buffer.compare(first, key) === 0;
+function contains({ key: rangeStart, rangeEnd }: KeyRange, key: Uint8Array): boolean {
+  if (rangeEnd.byteLength === 0) return Buffer.compare(rangeStart, key) === 0;
   return (
-    Buffer.compare(first, key) <= 0 && (isUnbounded(rangeEnd) || Buffer.compare(key, rangeEnd) < 0)
+    Buffer.compare(rangeStart, key) <= 0 &&
+    (isUnbounded(rangeEnd) || Buffer.compare(key, rangeEnd) < 0)
   );
 }
 

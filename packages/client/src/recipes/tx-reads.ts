@@ -4,18 +4,18 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
 import { list } from "../store/operations.ts";
-import { selectionArgument } from "../store/range-options.ts";
+import { parseRangeSelection } from "../store/range-options.ts";
 import { readPage } from "../store/range-reader.ts";
 import { rangeToKeys } from "../values/keys.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { quotedKey } from "./decoder.ts";
 import { Conflict, type RetriedCall } from "./retried-call.ts";
 
-const KEYS_SHOWN = 3;
+const CONFLICT_KEYS_SHOWN_MAX = 3;
 const NO_RANGE_END: Uint8Array = new Uint8Array(0);
 const NO_OPTIONS = new PassedOptions(null, []);
 
-interface Snapshot {
+interface SnapshotRead {
   readonly kvs: readonly StoredRecord[];
   readonly revision: number;
 }
@@ -28,7 +28,7 @@ interface Dependency {
   readonly existed: boolean;
 }
 
-type Probe = ReturnType<typeof list>;
+type ConflictProbe = ReturnType<typeof list>;
 
 /**
  * The reads of one attempt at an optimistic transaction. They all see the same revision. Each adds
@@ -42,16 +42,16 @@ export class TxReads {
   compactionConflict: Conflict | null = null;
   /** How many reads have not finished. */
   pendingCount = 0;
-  readonly #calls: ClientCalls;
-  readonly #call: RetriedCall;
+  readonly #clientCalls: ClientCalls;
+  readonly #transactionCall: RetriedCall;
   readonly #dependencies = new Map<string, Dependency>();
   /** The read that fixes the snapshot's revision. */
-  #firstRead: Promise<Snapshot> | null = null;
+  #firstRead: Promise<SnapshotRead> | null = null;
   #revision = 0;
 
   constructor(calls: ClientCalls, call: RetriedCall) {
-    this.#calls = calls;
-    this.#call = call;
+    this.#clientCalls = calls;
+    this.#transactionCall = call;
   }
 
   /** The commit's conditions. They all hold if nothing that was read has changed. */
@@ -67,15 +67,19 @@ export class TxReads {
       this.#revision = revision;
       // If the read reached its limit, depend only on the range up to the last returned key. Later
       // keys cannot change the result.
-      const last = limit > 0 && kvs.length === limit ? kvs.at(-1) : undefined;
-      const endsAtStart = last !== undefined && Buffer.compare(last.key, range.key) === 0;
+      const lastRecordAtLimit = limit > 0 && kvs.length === limit ? kvs.at(-1) : undefined;
+      const endsAtStart =
+        lastRecordAtLimit !== undefined && Buffer.compare(lastRecordAtLimit.key, range.key) === 0;
       const isOneKey = range.rangeEnd.byteLength === 0 || endsAtStart;
       // The range condition detects any later put in the range. Deletions are detected by the
       // per-key conditions below.
       if (!isOneKey || kvs.length === 0) {
         const readRange = {
           key: range.key,
-          rangeEnd: last === undefined ? range.rangeEnd : Uint8Array.from(last.key),
+          rangeEnd:
+            lastRecordAtLimit === undefined
+              ? range.rangeEnd
+              : Uint8Array.from(lastRecordAtLimit.key),
         };
         this.#addDependency(
           readRange,
@@ -99,10 +103,10 @@ export class TxReads {
   }
 
   /**
-   * The reads for the commit's failure branch. {@link buildConflict} uses their results to find the keys
-   * that changed.
+   * The reads for the commit's failure branch. {@link buildConflict} uses their results to find the
+   * keys that changed.
    */
-  probes(): Probe[] {
+  conflictProbes(): ConflictProbe[] {
     if (this.#dependencies.size < 2) return [];
     const options = { minModRevision: this.#revision + 1, keysOnly: true, limit: 1 };
     return Array.from(this.#dependencies.values(), ({ range }) =>
@@ -111,8 +115,8 @@ export class TxReads {
   }
 
   /**
-   * Builds a conflict that names the changed keys, from the replies to {@link probes}. Without
-   * replies, it names everything that was read.
+   * Builds a conflict that names the changed keys, from the replies to {@link conflictProbes}.
+   * Without replies, it names everything that was read.
    */
   buildConflict(replies: readonly { kvs: readonly StoredRecord[]; count: number }[]): Conflict {
     const dependencies = [...this.#dependencies.values()];
@@ -127,8 +131,8 @@ export class TxReads {
         rangeEnd.byteLength === 0 ? quotedKey(key) : `the range from ${quotedKey(key)}`,
       ),
     );
-    const shown = [...names].slice(0, KEYS_SHOWN).join(", ");
-    const more = names.size > KEYS_SHOWN ? ", …" : "";
+    const shown = [...names].slice(0, CONFLICT_KEYS_SHOWN_MAX).join(", ");
+    const more = names.size > CONFLICT_KEYS_SHOWN_MAX ? ", …" : "";
     return new Conflict("conflict", ranges[0]?.key ?? NO_RANGE_END, shown + more);
   }
 
@@ -137,7 +141,7 @@ export class TxReads {
     this.#dependencies.set(name, { range, condition, existed });
   }
 
-  async #readSnapshot(range: KeyRange, limit: number): Promise<Snapshot> {
+  async #readSnapshot(range: KeyRange, limit: number): Promise<SnapshotRead> {
     if (this.#firstRead === null) {
       this.#firstRead = this.#readPages(range, limit, null);
       return await this.#firstRead;
@@ -153,25 +157,33 @@ export class TxReads {
    * Reads a range page by page. Only the read that chooses the revision must be linearizable: all
    * nodes hold the same data at a given revision.
    */
-  async #readPages(range: KeyRange, limit: number, atRevision: number | null): Promise<Snapshot> {
+  async #readPages(
+    range: KeyRange,
+    limit: number,
+    atRevision: number | null,
+  ): Promise<SnapshotRead> {
     const readMode = { maxStalenessMs: null, pinnedTo: null };
     const kvs: StoredRecord[] = [];
-    let [rest, revision] = [range, atRevision];
+    let [remainingRange, revision] = [range, atRevision];
     for (;;) {
       const remainingLimit = limit === 0 ? 0 : limit - kvs.length;
       const page = await readPage(
-        this.#calls,
-        { ...selectionArgument(rest, NO_OPTIONS), revision: revision ?? 0, limit: remainingLimit },
+        this.#clientCalls,
+        {
+          ...parseRangeSelection(remainingRange, NO_OPTIONS),
+          revision: revision ?? 0,
+          limit: remainingLimit,
+        },
         { ...readMode, consistency: revision === null ? "linearizable" : "stale" },
-        { first: revision, limits: this.#call.remainingLimits() },
+        { firstPageRevision: revision, limits: this.#transactionCall.remainingLimits() },
       );
       revision ??= page.revision;
       for (const record of page.packed === undefined ? page.kvs : unpackRecords(page.packed)) {
         kvs.push(storedRecord(record));
       }
       if (page.rest === null || (limit > 0 && kvs.length >= limit)) return { kvs, revision };
-      this.#call.signal.throwIfAborted();
-      rest = page.rest;
+      this.#transactionCall.signal.throwIfAborted();
+      remainingRange = page.rest;
     }
   }
 }

@@ -14,15 +14,15 @@ import { uncommittedRecord, type Expiry, expiryOptions } from "./transact.ts";
  * Computes the bytes to store and the call's result. It must use only the key and value of `found`,
  * because the record may not be committed yet, and then has no revisions.
  */
-type Change<Result> = (
+type ComputeNewValue<Result> = (
   found: StoredRecord | null,
 ) => Promise<{ readonly value: Uint8Array; readonly result: Result }>;
 
-interface Update<Result> {
+interface UpdateContext<Result> {
   readonly deps: ClientDependencies;
   readonly call: RetriedCall;
   readonly key: Uint8Array;
-  readonly change: Change<Result>;
+  readonly change: ComputeNewValue<Result>;
   /** Null: the key keeps its lease. */
   readonly expiry: Expiry | null;
 }
@@ -35,7 +35,7 @@ interface Update<Result> {
 export function update<Result>(
   deps: ClientDependencies,
   key: Uint8Array,
-  change: Change<Result>,
+  change: ComputeNewValue<Result>,
   { passed, keepsLease }: { readonly passed: PassedOptions; readonly keepsLease: boolean },
 ): Promise<Result> {
   const expiry = keepsLease ? null : expiryOptions(passed);
@@ -44,7 +44,7 @@ export function update<Result>(
 }
 
 async function runOnce<Result>(
-  context: Update<Result>,
+  context: UpdateContext<Result>,
   turn: Turn | null,
 ): Promise<{ readonly result: Result } | Conflict> {
   const { deps, call, key, change } = context;
@@ -56,9 +56,9 @@ async function runOnce<Result>(
   // The record may come from the previous update, which may have reached the same key through
   // another namespace, and so under another name. Replace that name with this call's `key`.
   const found = baseState.found === null ? null : storedRecord({ ...baseState.found, key });
-  let changeResult: Awaited<ReturnType<Change<Result>>>;
+  let changeResult: Awaited<ReturnType<ComputeNewValue<Result>>>;
   try {
-    changeResult = await call.invoke(() => change(found));
+    changeResult = await call.runCallback(() => change(found));
   } catch (error) {
     // An InvalidValueError names the value's revision, which an uncommitted value lacks. Retry, so
     // that the key is read from the store.
@@ -71,13 +71,13 @@ async function runOnce<Result>(
   }
   const { value, result } = changeResult;
   const pendingCommit = deferred<boolean>();
-  const next = {
+  const nextBaseState = {
     found: uncommittedRecord(key, { value, lease: null }),
     pendingCommit: pendingCommit.promise,
   };
   let succeeded = false;
   try {
-    succeeded = await commit(context, baseState, value, () => turn?.handOver(next));
+    succeeded = await commit(context, baseState, value, () => turn?.handOver(nextBaseState));
     return succeeded ? { result } : new Conflict("conflict", key);
   } finally {
     pendingCommit.resolve(succeeded);
@@ -90,14 +90,14 @@ async function runOnce<Result>(
  * If `onSent` were called before that wait, the next update could overtake this write.
  */
 async function commit(
-  { deps: { writes }, call, key, expiry }: Update<unknown>,
+  { deps: { writes }, call, key, expiry }: UpdateContext<unknown>,
   { found, pendingCommit }: BaseState,
   value: Uint8Array,
   onSent: () => void,
 ): Promise<boolean> {
   // An uncommitted base value has no revision yet, so compare the value. That suffices, because
   // `change` saw only the value.
-  const unchanged =
+  const unchangedCondition =
     found === null || pendingCommit === null
       ? compare(key, "mod", "=", found?.modRevision ?? 0)
       : compare(key, "value", "=", found.value);
@@ -111,10 +111,16 @@ async function commit(
       // could then refer to another value.
       call.signal.throwIfAborted();
       const lease = ttlMs === null ? (expiry?.lease ?? null) : leaseOf(ttlMs);
-      const step = put(key, value, { lease, ignoreLease: expiry === null && found !== null });
-      const sent = writes.txn({ compare: [unchanged], success: [step] }, toRequestOptions(limits));
+      const putOperation = put(key, value, {
+        lease,
+        ignoreLease: expiry === null && found !== null,
+      });
+      const txnPromise = writes.txn(
+        { compare: [unchangedCondition], success: [putOperation] },
+        toRequestOptions(limits),
+      );
       onSent();
-      return sent;
+      return txnPromise;
     },
   );
   return succeeded;

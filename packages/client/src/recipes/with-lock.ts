@@ -2,7 +2,12 @@ import type { ByteSource } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type Lock, parseLockOptions, type LockOptions } from "../locks/lock.ts";
-import { describeHolder, revealKey, acquire, type Holder } from "../locks/holder.ts";
+import {
+  describeAcquireTarget,
+  exposeKeyAndPreventLeaseReuse,
+  acquire,
+  type Holder,
+} from "../locks/holder.ts";
 import type { AcquireOptions, ClientDependencies } from "../locks/holder.ts";
 import { keyLostError } from "../locks/withdrawal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -37,17 +42,17 @@ export async function whileHeld<Result>(
   const { key, token, lease } = holder;
   const holding = {
     get key(): Uint8Array {
-      return revealKey(holder);
+      return exposeKeyAndPreventLeaseReuse(holder);
     },
     token,
     signal: lease.signal,
   };
   const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
-  const loss = await checkLockLost(deps, holder);
-  await lease.awaitDisposal(loss === null ? lease.release(key) : lease.revoke());
-  if (loss !== null) {
-    const message = `${describeHolder(options)} was lost while the function ran, or may have been: ${loss.message}`;
-    const cause: unknown = outcome.status === "rejected" ? outcome.reason : loss;
+  const lockLostError = await checkLockLost(deps, holder);
+  await lease.awaitDisposal(lockLostError === null ? lease.release(key) : lease.revoke());
+  if (lockLostError !== null) {
+    const message = `${describeAcquireTarget(options)} was lost while the function ran, or may have been: ${lockLostError.message}`;
+    const cause: unknown = outcome.status === "rejected" ? outcome.reason : lockLostError;
     throw new RequestError("leaseNotFound", "unknown", { message, cause });
   }
   if (outcome.status === "rejected") throw outcome.reason;

@@ -13,7 +13,7 @@ export interface PlannedStep extends RevertStep {
   readonly modRevision: number;
 }
 
-type Encoded = Omit<PlannedStep, "key" | "value"> & Readonly<Record<"key" | "value", string>>;
+type EncodedStep = Omit<PlannedStep, "key" | "value"> & Readonly<Record<"key" | "value", string>>;
 
 /** A block of encoded steps: either the lines themselves, or their position in the temporary file. */
 type Block = string | { readonly position: number; readonly sizeBytes: number };
@@ -36,7 +36,7 @@ const MEMORY_MAX_BYTES: number = 4 * 1024 * 1024;
 export class PlanStore {
   readonly #groupsByAction = new Map<RevertAction, StepGroup>();
   #memoryBytes = 0;
-  #file: number | null = null;
+  #fileDescriptor: number | null = null;
   #fileBytes = 0;
   #isClosed = false;
 
@@ -52,13 +52,13 @@ export class PlanStore {
       partialBlock: "",
     };
     this.#groupsByAction.set(step.action, group);
-    const encoded: Encoded = { ...step, key: toBase64(step.key), value: toBase64(step.value) };
+    const encoded: EncodedStep = { ...step, key: toBase64(step.key), value: toBase64(step.value) };
     group.count += 1;
     group.partialBlock += `${JSON.stringify(encoded)}\n`;
     if (group.partialBlock.length < BLOCK_BYTES) return;
     const fitsInMemory = this.#memoryBytes < MEMORY_MAX_BYTES;
     if (fitsInMemory) this.#memoryBytes += group.partialBlock.length;
-    group.blocks.push(fitsInMemory ? group.partialBlock : this.#append(group.partialBlock));
+    group.blocks.push(fitsInMemory ? group.partialBlock : this.#spillToFile(group.partialBlock));
     group.partialBlock = "";
   }
 
@@ -68,8 +68,8 @@ export class PlanStore {
       (action) => this.#groupsByAction.get(action) ?? [],
     )) {
       for (const block of [...blocks, partialBlock]) {
-        for (const line of this.#read(block).split("\n").slice(0, -1)) {
-          const step = JSON.parse(line) as Encoded;
+        for (const line of this.#readBlock(block).split("\n").slice(0, -1)) {
+          const step = JSON.parse(line) as EncodedStep;
           yield { ...step, key: fromBase64(step.key), value: fromBase64(step.value) };
         }
       }
@@ -78,19 +78,19 @@ export class PlanStore {
 
   close(): void {
     this.#isClosed = true;
-    if (this.#file !== null) closeSync(this.#file);
-    this.#file = null;
+    if (this.#fileDescriptor !== null) closeSync(this.#fileDescriptor);
+    this.#fileDescriptor = null;
   }
 
-  #append(text: string): Block {
+  #spillToFile(text: string): Block {
     const folder = process.getBuiltinModule("node:os").tmpdir();
     try {
-      if (this.#file === null) {
+      if (this.#fileDescriptor === null) {
         const path = `${folder}/quorate-revert-${crypto.randomUUID()}`;
-        this.#file = openSync(path, "wx+", 0o600);
+        this.#fileDescriptor = openSync(path, "wx+", 0o600);
         unlinkSync(path);
       }
-      writeFileSync(this.#file, text, "latin1");
+      writeFileSync(this.#fileDescriptor, text, "latin1");
     } catch (cause) {
       const message =
         `the revert needs a temporary file for the old values, and cannot write it in ${folder} ` +
@@ -101,14 +101,14 @@ export class PlanStore {
     return { position: this.#fileBytes - text.length, sizeBytes: text.length };
   }
 
-  #read(block: Block): string {
+  #readBlock(block: Block): string {
     if (this.#isClosed) {
       const message = "the revert has returned: read the steps of its preview inside confirm";
       throw new RequestError("closed", "notApplied", { message });
     }
     if (typeof block === "string") return block;
     const bytes = Buffer.alloc(block.sizeBytes);
-    readSync(this.#file as number, bytes, 0, bytes.length, block.position);
+    readSync(this.#fileDescriptor as number, bytes, 0, bytes.length, block.position);
     return bytes.toString("latin1");
   }
 }

@@ -6,7 +6,11 @@
 import { isDate } from "node:util/types";
 import type { KeyRecord, LeaseId } from "@quorate/wire";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
+import {
+  CANCELLATION_OPTION_NAMES,
+  listenerOption,
+  PassedOptions,
+} from "../arguments/options-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -28,10 +32,10 @@ import type { Writes } from "../store/writes.ts";
 import { storedKey } from "../namespace/namespace.ts";
 import type { RecordStream } from "../store/range-reader.ts";
 
-const OPTIONS = [...LIMIT_OPTIONS, "toRevision", "to", "confirm", "onProgress"];
+const OPTION_NAMES = [...CANCELLATION_OPTION_NAMES, "toRevision", "to", "confirm", "onProgress"];
 const END_OF_TIME = new Date(8.64e15);
 
-const FAILURES_MAX = 1000;
+const LISTED_FAILURES_MAX = 1000;
 
 /** Each key takes one nested transaction, so a batch stays within the limit of 128 operations. */
 const BATCH_KEYS_MAX = 100;
@@ -48,15 +52,15 @@ export async function revert(
   selection: Keys,
   options: RevertOptions,
 ): Promise<RevertResult> {
-  const passed = new PassedOptions(options, OPTIONS);
+  const passedOptions = new PassedOptions(options, OPTION_NAMES);
   // `keysArgument` rejects an option named `to`, assuming that it was meant as the end of the key
   // range. Here `to` is the time to revert to, so hide it from that check.
   const keys = rangeToKeys(keysArgument(selection, { ...options, to: undefined }));
-  const target = targetArgument(passed);
-  const confirm = passed.get("confirm") ?? ((): boolean => true);
+  const target = targetArgument(passedOptions);
+  const confirm = passedOptions.get("confirm") ?? ((): boolean => true);
   if (typeof confirm !== "function") throw invalidArgument("confirm", confirm, "a function");
-  const onProgress = listenerOption(passed, "onProgress");
-  const limits = toRequestOptions(dependencies.calls.limitsOf(passed));
+  const onProgress = listenerOption(passedOptions, "onProgress");
+  const limits = toRequestOptions(dependencies.calls.limitsOf(passedOptions));
   const { signal = null } = limits;
   // `scope` aborts the revert if the cluster is restored from a backup. Each planned write is
   // conditional on its key's `modRevision`, and a restore invalidates those revisions.
@@ -68,7 +72,7 @@ export async function revert(
     toRevision =
       typeof target === "number" ? target : await findRevisionAt(dependencies, target, limits);
     const previewRevision = await makePlan(dependencies, { keys, toRevision }, plan, limits);
-    const summary = (count: (action: RevertAction) => number): RevertSummary => ({
+    const summarize = (count: (action: RevertAction) => number): RevertSummary => ({
       toRevision,
       previewRevision,
       created: count("create"),
@@ -76,9 +80,9 @@ export async function revert(
       deleted: count("delete"),
       skipped: count("skip"),
     });
-    const progress = (): RevertSummary => summary((action) => writer.counts[action]);
+    const progress = (): RevertSummary => summarize((action) => writer.counts[action]);
     const steps = (action: RevertAction) => plan.steps(action);
-    const preview = { ...summary((action) => plan.count(action)), steps };
+    const preview = { ...summarize((action) => plan.count(action)), steps };
     if ((await scope.race(() => confirm(preview))) === true) {
       writer.counts.skip = preview.skipped;
       // Deletes come first, because they make room in a full store.
@@ -105,8 +109,8 @@ export async function revert(
  * Reads the revision or time to revert to. Revision 0 is refused, because it is ambiguous: in a
  * read it means the current revision, but reverting to it would delete every key.
  */
-function targetArgument(passed: PassedOptions): number | Date {
-  const [revision, time] = [passed.count("toRevision", 1), passed.get("to")];
+function targetArgument(passedOptions: PassedOptions): number | Date {
+  const [revision, time] = [passedOptions.integer("toRevision", 1), passedOptions.get("to")];
   if (revision !== null && time === null) return revision;
   if (revision !== null || time === null) {
     const message = "options: a revert needs either toRevision or to, and not both";
@@ -123,12 +127,12 @@ async function findRevisionAt(
 ): Promise<number> {
   // Reject a time in the future. This machine's clock cannot decide that alone, because the
   // cluster's clock may be ahead of it. So the time must also be after the cluster's latest write.
-  const latest =
+  const latestRevision =
     time.getTime() > Date.now()
       ? await dependencies.reads.revisionAt(END_OF_TIME, limits)
       : Infinity;
   const revision = await dependencies.reads.revisionAt(time, limits);
-  if (revision >= latest) {
+  if (revision >= latestRevision) {
     const message = `${time.toISOString()} is in the future, so nothing would be undone: check its time zone`;
     throw new RequestError("invalid", "notApplied", { message });
   }
@@ -177,7 +181,7 @@ class BatchWriter {
         for (const group of groups) await this.write(group);
       } else if (!isLeaseError) throw error;
       else if (error.code === "leaseNotFound") this.counts.skip += batch.length;
-      else for (const { key } of batch) this.#fail(key, "leaseRefused");
+      else for (const { key } of batch) this.#recordFailedKey(key, "leaseRefused");
     }
   }
 
@@ -199,22 +203,22 @@ class BatchWriter {
     this.revision = revision;
     for (const [at, { action, key }] of batch.entries()) {
       if (responses[at]?.succeeded === true) this.counts[action] += 1;
-      else this.#fail(key, "conflict");
+      else this.#recordFailedKey(key, "conflict");
     }
   }
 
-  #fail(key: Uint8Array, reason: SkipReason): void {
+  #recordFailedKey(key: Uint8Array, reason: SkipReason): void {
     this.counts.skip += 1;
     this.failed += 1;
-    if (this.failed <= FAILURES_MAX) {
+    if (this.failed <= LISTED_FAILURES_MAX) {
       this.failures.push({ action: "skip", key, reason, lease: null });
     }
   }
 }
 
-function groupBy<Item>(items: readonly Item[], nameOf: (item: Item) => unknown): Item[][] {
-  const names = [...new Set(items.map(nameOf))];
-  return names.map((name) => items.filter((item) => nameOf(item) === name));
+function groupBy<Item>(items: readonly Item[], groupKeyOf: (item: Item) => unknown): Item[][] {
+  const groupKeys = [...new Set(items.map(groupKeyOf))];
+  return groupKeys.map((groupKey) => items.filter((item) => groupKeyOf(item) === groupKey));
 }
 
 /** Groups steps into batches that each fit in one transaction. */
@@ -253,10 +257,10 @@ async function makePlan(
   try {
     for await (const batch of batchSteps(differences(earlier, current, isLock))) {
       const endedLeases = new Set<LeaseId | null>();
-      const lookUp = async (lease: LeaseId): Promise<void> => {
+      const recordIfEnded = async (lease: LeaseId): Promise<void> => {
         if (((await leases.timeToLive(lease, limits)).ttlMs ?? 0) <= 0) endedLeases.add(lease);
       };
-      await Promise.all([...new Set(batch.flatMap(({ lease }) => lease ?? []))].map(lookUp));
+      await Promise.all([...new Set(batch.flatMap(({ lease }) => lease ?? []))].map(recordIfEnded));
       for (const step of batch) {
         plan.add(endedLeases.has(step.lease) ? skipStep(step.key, "leaseEnded") : step);
       }

@@ -4,16 +4,19 @@
  * changing the listener limit of the program's signal.
  */
 import { setMaxListeners } from "node:events";
-import { inThisContext } from "./async-context.ts";
+import { bindToCurrentAsyncContext } from "./async-context.ts";
 
 interface Subscribers {
   readonly listeners: Set<() => void>;
-  readonly notify: () => void;
+  readonly sharedListener: () => void;
 }
 
 const subscribersBySignal = new WeakMap<AbortSignal, Subscribers>();
 
-/** Use this instead of `addEventListener`. It does not call `listener` if the signal has already aborted. */
+/**
+ * Use this instead of `addEventListener`. It does not call `listener` if the signal has already
+ * aborted.
+ */
 export function addAbortListener(signal: AbortSignal | null, listener: () => void): void {
   if (signal === null) return;
   const subscribers = subscribersBySignal.get(signal);
@@ -22,12 +25,12 @@ export function addAbortListener(signal: AbortSignal | null, listener: () => voi
     return;
   }
   const listeners = new Set<() => void>().add(listener);
-  const notify = (): void => {
+  const sharedListener = (): void => {
     // A listener may add or remove others.
     for (const each of Array.from(listeners)) if (listeners.has(each)) each();
   };
-  subscribersBySignal.set(signal, { listeners, notify });
-  signal.addEventListener("abort", notify);
+  subscribersBySignal.set(signal, { listeners, sharedListener });
+  signal.addEventListener("abort", sharedListener);
 }
 
 export function removeAbortListener(signal: AbortSignal | null, listener: () => void): void {
@@ -35,7 +38,7 @@ export function removeAbortListener(signal: AbortSignal | null, listener: () => 
   const subscribers = subscribersBySignal.get(signal);
   if (subscribers?.listeners.delete(listener) !== true || subscribers.listeners.size > 0) return;
   subscribersBySignal.delete(signal);
-  signal.removeEventListener("abort", subscribers.notify);
+  signal.removeEventListener("abort", subscribers.sharedListener);
 }
 
 /**
@@ -44,7 +47,7 @@ export function removeAbortListener(signal: AbortSignal | null, listener: () => 
  */
 export function publicAbortController(): AbortController {
   const controller = new AbortController();
-  controller.abort = inThisContext(controller.abort.bind(controller));
+  controller.abort = bindToCurrentAsyncContext(controller.abort.bind(controller));
   try {
     setMaxListeners(Infinity, controller.signal);
   } catch {
@@ -63,12 +66,15 @@ export function expiringAbortController(abortIfOverdue: () => void): AbortContro
   const controller = publicAbortController();
   const { signal } = controller;
   const prototype = Object.getPrototypeOf(signal) as AbortSignal;
-  const read = (name: keyof AbortSignal): unknown => {
+  const readAfterDeadlineCheck = (name: keyof AbortSignal): unknown => {
     if (!Reflect.get(prototype, "aborted", signal)) abortIfOverdue();
     return Reflect.get(prototype, name, signal);
   };
   for (const name of ["aborted", "reason", "throwIfAborted"] as const) {
-    Object.defineProperty(signal, name, { configurable: true, get: () => read(name) });
+    Object.defineProperty(signal, name, {
+      configurable: true,
+      get: () => readAfterDeadlineCheck(name),
+    });
   }
   return controller;
 }

@@ -5,7 +5,7 @@
 import { AsyncResource } from "node:async_hooks";
 
 /** Makes `fn` run in the current async context, whoever calls it. */
-export function inThisContext<Args extends unknown[], Result>(
+export function bindToCurrentAsyncContext<Args extends unknown[], Result>(
   fn: (...args: Args) => Result,
 ): (...args: Args) => Result {
   const scope = new AsyncResource("QuorateCallback");

@@ -1,5 +1,5 @@
 import { type NetworkStack, systemStack } from "@quorate/wire/net";
-import { inThisContext } from "./async-context.ts";
+import { bindToCurrentAsyncContext } from "./async-context.ts";
 
 /** The client's access to the network, time and randomness. A simulator supplies its own. */
 export interface ClientPlatform {
@@ -31,12 +31,12 @@ export const systemPlatform: ClientPlatform = {
   // they must not keep the context of the request that happened to create them.
   stack: {
     ...systemStack,
-    connect: inThisContext((...args) => systemStack.connect(...args)),
-    after: inThisContext((...args) => systemStack.after(...args)),
+    connect: bindToCurrentAsyncContext((...args) => systemStack.connect(...args)),
+    after: bindToCurrentAsyncContext((...args) => systemStack.after(...args)),
   },
   random: () => Math.random(),
   // The id needs no cryptographic strength, and loading `node:crypto` takes longer than a request.
-  newBootId: () => `${process.pid}-${randomDigits()}${randomDigits()}`,
+  newBootId: () => `${process.pid}-${randomBase36()}${randomBase36()}`,
   uptimeMs: () => {
     try {
       return process.getBuiltinModule("node:os").uptime() * 1000;
@@ -69,6 +69,6 @@ function environmentVariable(variable: string): string | undefined {
 }
 
 /** Returns about 52 random bits as text. */
-function randomDigits(): string {
+function randomBase36(): string {
   return Math.random().toString(36).slice(2);
 }

@@ -7,20 +7,20 @@ import type { NetworkStack, StackTimer } from "@quorate/wire/net";
 const TIMER_MAX_MS: number = 2 ** 31 - 1;
 
 /** Calls `fn` after `delayMs`, however long. Infinity never fires. */
-export function afterLong(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
+export function setLongTimeout(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   if (delayMs <= TIMER_MAX_MS) return stack.after(delayMs, fn);
   let timer = stack.after(TIMER_MAX_MS, () => {
-    timer = afterLong(stack, delayMs - TIMER_MAX_MS, fn);
+    timer = setLongTimeout(stack, delayMs - TIMER_MAX_MS, fn);
   });
   return { cancel: () => timer.cancel(), unref: () => timer.unref() };
 }
 
 /**
- * Like {@link afterLong}, for a reply timeout. `fn` is delayed by two event loop turns, so that a
- * reply which arrived while this process was stalled is read first.
+ * Like {@link setLongTimeout}, for a reply timeout. `fn` is delayed by two event loop turns, so
+ * that a reply which arrived while this process was stalled is read first.
  */
 export function atDeadline(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
-  return afterLong(stack, delayMs, () => stack.soon(() => stack.soon(fn)));
+  return setLongTimeout(stack, delayMs, () => stack.soon(() => stack.soon(fn)));
 }
 
 /**
@@ -33,7 +33,7 @@ export function atExtendableDeadline(
   fn: () => void,
 ): StackTimer {
   const firstMs = timeoutMs();
-  let timer = afterLong(stack, firstMs, () => {
+  let timer = setLongTimeout(stack, firstMs, () => {
     if (timeoutMs() > firstMs) timer = atDeadline(stack, timeoutMs() - firstMs, fn);
     else stack.soon(() => stack.soon(fn));
   });

@@ -4,7 +4,9 @@ import { JoinedSignal } from "./joined-signal.ts";
  * An async iterator that cancels its pending work on `return()`, which is called when a `for await`
  * loop exits early. A plain async generator would first wait for its current `await` to finish.
  */
-export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>, AsyncDisposable {
+export abstract class CancellableIterator<Value>
+  implements AsyncIterableIterator<Value>, AsyncDisposable
+{
   /** Aborts when the caller's signal does, or when the loop exits. Null until the first read. */
   #abort: JoinedSignal | null = null;
   readonly #values: AsyncGenerator<Value, undefined>;

@@ -17,8 +17,16 @@ const SHOWN_DEPTH = 4;
  */
 const UNESCAPED_CONTROL = /[\u007f-\u009f]/u;
 
-const TO_JSON: PropertyDescriptor = { value: toJSON, writable: true, configurable: true };
-const INSPECT: PropertyDescriptor = { value: show, writable: true, configurable: true };
+const TO_JSON_DESCRIPTOR: PropertyDescriptor = {
+  value: toJSON,
+  writable: true,
+  configurable: true,
+};
+const INSPECT_DESCRIPTOR: PropertyDescriptor = {
+  value: formatForConsole,
+  writable: true,
+  configurable: true,
+};
 
 /**
  * Makes `console.log` and `JSON.stringify` show the byte fields of `target` as text if they are
@@ -27,8 +35,8 @@ const INSPECT: PropertyDescriptor = { value: show, writable: true, configurable:
  * objects. The fields themselves are not changed.
  */
 export function makePrintable<Target extends object>(target: Target): Target {
-  Object.defineProperty(target, "toJSON", TO_JSON);
-  return Object.defineProperty(target, inspect.custom, INSPECT);
+  Object.defineProperty(target, "toJSON", TO_JSON_DESCRIPTOR);
+  return Object.defineProperty(target, inspect.custom, INSPECT_DESCRIPTOR);
 }
 
 /** Makes `console.log` show `view()` for an object whose state is private or behind getters. */
@@ -49,7 +57,7 @@ function toJSON(this: object): object {
  * Formats the object for `console.log`. It returns a string, because Node would abbreviate a nested
  * object to `[Object]`.
  */
-function show(this: object, _depth: number, options: InspectOptions): string {
+function formatForConsole(this: object, _depth: number, options: InspectOptions): string {
   const shown = convertByteFields(this, (bytes) => ({
     [inspect.custom]: () => showBytes(bytes, options),
   }));
@@ -63,8 +71,8 @@ function showBytes(bytes: Buffer, { maxStringLength }: InspectOptions): string {
     return `<Bytes ${visibleText(quoted)}>`;
   }
   const digits = bytes.toString("hex", 0, SHOWN_BYTES).replaceAll(/..(?!$)/gu, "$& ");
-  const more = bytes.length - SHOWN_BYTES;
-  return `<Bytes ${digits}${more > 0 ? ` ... ${more} more bytes` : ""}>`;
+  const omittedBytes = bytes.length - SHOWN_BYTES;
+  return `<Bytes ${digits}${omittedBytes > 0 ? ` ... ${omittedBytes} more bytes` : ""}>`;
 }
 
 /**
@@ -72,10 +80,12 @@ function showBytes(bytes: Buffer, { maxStringLength }: InspectOptions): string {
  * lists.
  */
 function convertByteFields(source: object, convert: (bytes: Buffer) => unknown): object {
-  const converted = (field: unknown): unknown => {
-    if (Array.isArray(field)) return field.map(converted);
+  const convertField = (field: unknown): unknown => {
+    if (Array.isArray(field)) return field.map(convertField);
     if (!ArrayBuffer.isView(field)) return field;
     return convert(Buffer.from(field.buffer, field.byteOffset, field.byteLength));
   };
-  return Object.fromEntries(Object.entries(source).map(([name, one]) => [name, converted(one)]));
+  return Object.fromEntries(
+    Object.entries(source).map(([name, value]) => [name, convertField(value)]),
+  );
 }

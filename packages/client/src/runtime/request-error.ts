@@ -8,12 +8,12 @@ import {
 } from "@quorate/wire";
 import type { ConnectionError } from "@quorate/wire/net";
 import { visibleLines } from "@quorate/wire/text";
-import { shareAcrossCopies } from "./shared-class.ts";
+import { enableInstanceofAcrossLibraryCopies } from "./shared-class.ts";
 
 /** A node rejected a request with an error reply. */
 export class AnswerError extends QuorateError {
   static {
-    shareAcrossCopies(this, "AnswerError");
+    enableInstanceofAcrossLibraryCopies(this, "AnswerError");
   }
 
   override readonly name = "AnswerError";
@@ -85,7 +85,7 @@ export type ClientErrorCode =
 /** A request failed, after all retries that were safe. */
 export class RequestError extends QuorateError {
   static {
-    shareAcrossCopies(this, "RequestError");
+    enableInstanceofAcrossLibraryCopies(this, "RequestError");
   }
 
   override readonly name = "RequestError";
@@ -122,10 +122,13 @@ export class RequestError extends QuorateError {
     this.code = code;
     this.outcome = outcome;
     this.attempts = details.attempts ?? [];
-    const source = [details.cause, ...this.attempts.map(({ error }) => error).toReversed()]
+    const errorWithSameCode = [
+      details.cause,
+      ...this.attempts.map(({ error }) => error).toReversed(),
+    ]
       .filter((error) => error instanceof AnswerError || error instanceof RequestError)
       .find((error) => error.code === code);
-    if (source?.reason !== undefined) this.reason = source.reason;
+    if (errorWithSameCode?.reason !== undefined) this.reason = errorWithSameCode.reason;
   }
 }
 
@@ -136,10 +139,10 @@ export function historyChangedError(why: string, outcome: Outcome = "notApplied"
 
 /** Formats an attempt as one line: `n1 (127.0.0.1:7001): connection refused`. */
 export function describeAttempt({ endpoint, nodeId, error }: Attempt): string {
-  const where = nodeId === null ? endpoint : `${nodeId} (${endpoint})`;
+  const nodeLabel = nodeId === null ? endpoint : `${nodeId} (${endpoint})`;
   const prefix = `${endpoint}: `;
-  const what = error.message.startsWith(prefix)
+  const errorText = error.message.startsWith(prefix)
     ? error.message.slice(prefix.length)
     : error.message;
-  return `${where}: ${what}`;
+  return `${nodeLabel}: ${errorText}`;
 }

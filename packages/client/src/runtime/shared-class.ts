@@ -3,7 +3,10 @@
  * program can load several copies. For example, it may import the client from two npm packages, or
  * bundle the client while `quorate/node` loads its own copy.
  */
-export function shareAcrossCopies(type: { readonly prototype: object }, name: string): void {
+export function enableInstanceofAcrossLibraryCopies(
+  type: { readonly prototype: object },
+  name: string,
+): void {
   const mark = Symbol.for(`quorate.${name}`);
   Object.defineProperty(type.prototype, mark, { value: true });
   Object.defineProperty(type, Symbol.hasInstance, {

@@ -11,7 +11,7 @@ interface Queued<Value> {
  * Taken items leave empty slots in the array. These are removed once there are at least this many,
  * and they make up more than half of the array.
  */
-const COMPACT_MIN_ITEMS = 32;
+const COMPACT_MIN_EMPTY_SLOTS = 32;
 
 /** A FIFO queue with amortized constant-time operations. */
 class Fifo<Item> {
@@ -35,7 +35,7 @@ class Fifo<Item> {
     if (item === undefined) return undefined;
     this.#items[this.#headIndex] = undefined;
     this.#headIndex += 1;
-    if (this.#headIndex >= COMPACT_MIN_ITEMS && this.#headIndex * 2 > this.#items.length) {
+    if (this.#headIndex >= COMPACT_MIN_EMPTY_SLOTS && this.#headIndex * 2 > this.#items.length) {
       this.#items = this.#items.slice(this.#headIndex);
       this.#headIndex = 0;
     }
@@ -46,7 +46,7 @@ class Fifo<Item> {
 /** Buffers a stream's values for a `for await` loop, and queues the loop's pending reads. */
 export class ValueQueue<Value> {
   #values = new Fifo<Queued<Value>>();
-  readonly #readers = new Fifo<Deferred<IteratorResult<Value, undefined>>>();
+  readonly #waitingReaders = new Fifo<Deferred<IteratorResult<Value, undefined>>>();
   #bytes = 0;
   #error: Error | null = null;
   #hasEnded = false;
@@ -58,7 +58,7 @@ export class ValueQueue<Value> {
 
   /** Whether a reader is waiting for the next value. */
   get hasWaitingReader(): boolean {
-    return this.#readers.length > 0;
+    return this.#waitingReaders.length > 0;
   }
 
   get isEmpty(): boolean {
@@ -72,7 +72,7 @@ export class ValueQueue<Value> {
 
   push(value: Value, bytes: number): void {
     if (this.#hasEnded) return;
-    const reader = this.#readers.take();
+    const reader = this.#waitingReaders.take();
     if (reader === undefined) {
       this.#values.add({ value, bytes });
       this.#bytes += bytes;
@@ -89,7 +89,7 @@ export class ValueQueue<Value> {
     }
     if (this.#hasEnded) return this.#finalResult();
     const reader = deferred<IteratorResult<Value, undefined>>();
-    this.#readers.add(reader);
+    this.#waitingReaders.add(reader);
     return reader.promise;
   }
 
@@ -101,7 +101,11 @@ export class ValueQueue<Value> {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#error = error;
-    for (let reader = this.#readers.take(); reader !== undefined; reader = this.#readers.take()) {
+    for (
+      let reader = this.#waitingReaders.take();
+      reader !== undefined;
+      reader = this.#waitingReaders.take()
+    ) {
       reader.resolve(this.#finalResult());
     }
   }

@@ -23,7 +23,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
  * The TLS material for each set of credentials. It is cached so that their connections share a TLS
  * context.
  */
-const materials = new WeakMap<Credentials, TlsMaterial>();
+const tlsMaterialCache = new WeakMap<Credentials, TlsMaterial>();
 
 /** A node hashes one password at a time, so a login may wait behind many others. */
 const LOGIN_TIMEOUT_MS = 10_000;
@@ -33,8 +33,8 @@ const LOGIN_REQUEST_ID = 1;
 
 function cachedTlsMaterial(credentials: Credentials): TlsMaterial {
   const { ca, certificate: cert, key } = credentials;
-  const material = materials.get(credentials) ?? { ca, cert, key };
-  materials.set(credentials, material);
+  const material = tlsMaterialCache.get(credentials) ?? { ca, cert, key };
+  tlsMaterialCache.set(credentials, material);
   return material;
 }
 
@@ -43,16 +43,20 @@ export class ClientDialer extends Dialer {
   readonly #stack: NetworkStack;
   readonly #currentCredentials: CurrentCredentials | null;
   readonly #clusterId: string | null;
-  readonly #dialedWith = new WeakMap<Dialing, Credentials>();
+  readonly #credentialsByDialing = new WeakMap<Dialing, Credentials>();
 
   /**
    * @param clusterId the cluster that a node's certificate must name. If null, the cluster id in
    * the credentials is used.
    */
-  constructor(stack: NetworkStack, current: CurrentCredentials | null, clusterId: string | null) {
+  constructor(
+    stack: NetworkStack,
+    currentCredentials: CurrentCredentials | null,
+    clusterId: string | null,
+  ) {
     super({ stack });
     this.#stack = stack;
-    this.#currentCredentials = current;
+    this.#currentCredentials = currentCredentials;
     this.#clusterId = clusterId;
   }
 
@@ -63,15 +67,15 @@ export class ClientDialer extends Dialer {
     const stack = this.#stack;
     const clusterId = this.#clusterId ?? credentials.clusterId;
     const security = { clusterId, material: () => cachedTlsMaterial(credentials) };
-    const secure = new Dialer({ stack, security });
+    const tlsDialer = new Dialer({ stack, security });
     const { address, handlers } = options;
     const dialing =
       user === undefined || password === undefined
-        ? secure.dial(options)
+        ? tlsDialer.dial(options)
         : new Login({ address, user, password, stack, handlers }, (loginHandlers) =>
-            secure.dial({ ...options, handlers: loginHandlers }),
+            tlsDialer.dial({ ...options, handlers: loginHandlers }),
           );
-    this.#dialedWith.set(dialing, credentials);
+    this.#credentialsByDialing.set(dialing, credentials);
     return dialing;
   }
 
@@ -82,11 +86,12 @@ export class ClientDialer extends Dialer {
    * @param hasRetriedLogin whether a fresh login was already tried without success. This prevents a
    * reconnect loop.
    */
-  mayRenew(dialing: Dialing, hasRetriedLogin: boolean): boolean {
-    const used = this.#dialedWith.get(dialing);
-    if (used === undefined) return false;
+  mayReconnectHelp(dialing: Dialing, hasRetriedLogin: boolean): boolean {
+    const usedCredentials = this.#credentialsByDialing.get(dialing);
+    if (usedCredentials === undefined) return false;
     return (
-      used !== this.#currentCredentials?.() || (!hasRetriedLogin && used.password !== undefined)
+      usedCredentials !== this.#currentCredentials?.() ||
+      (!hasRetriedLogin && usedCredentials.password !== undefined)
     );
   }
 }
@@ -144,7 +149,7 @@ class Login implements Dialing {
         this.#callOrDefer(() => handlers.onClose(error));
       },
     });
-    this.#dialing.connected.then((connection) => this.#send(connection), this.#result.reject);
+    this.#dialing.connected.then((connection) => this.#sendLogin(connection), this.#result.reject);
   }
 
   get connected(): Promise<Connection> {
@@ -164,7 +169,7 @@ class Login implements Dialing {
     this.#fail(this.#error("closed", "the connection attempt was canceled"));
   }
 
-  #send(connection: Connection): void {
+  #sendLogin(connection: Connection): void {
     const { user, password, stack } = this.#options;
     this.#connection = connection;
     if (this.#state === "failed") {

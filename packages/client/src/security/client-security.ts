@@ -30,7 +30,7 @@ export function resolveCredentials(
 ): CurrentCredentials | null {
   const source = selectSource(passed, platform);
   if (source === null) {
-    if (!passed.isChosen("password")) return null;
+    if (!passed.isEnabled("password")) return null;
     const remedy = "also pass credentials, or tls: { ca }";
     throw credentialsError(
       "password",
@@ -56,14 +56,18 @@ function selectSource(
   passed: PassedOptions,
   { defaultCredentials }: Pick<ClientPlatform, "defaultCredentials">,
 ): CredentialsSource | null {
-  const given = isForAnotherLibrary(passed.get("credentials")) ? null : passed.get("credentials");
-  if (passed.isChosen("tls")) {
-    if (given !== null && given !== false) {
+  const credentialsOption = isForAnotherLibrary(passed.get("credentials"))
+    ? null
+    : passed.get("credentials");
+  if (passed.isEnabled("tls")) {
+    if (credentialsOption !== null && credentialsOption !== false) {
       throw credentialsError("options", "pass credentials or tls, not both");
     }
     return createTlsSource(passed.get("tls"));
   }
-  if (given !== null) return given === false ? null : createCredentialsSource(given);
+  if (credentialsOption !== null) {
+    return credentialsOption === false ? null : createCredentialsSource(credentialsOption);
+  }
   const path = defaultCredentials?.()?.trim() ?? "";
   try {
     return path === "" ? null : createCredentialsSource(path);
@@ -78,10 +82,15 @@ function selectSource(
  * Whether the `credentials` option is not meant for Quorate. An application may pass its whole
  * configuration, where that field belongs to CORS or a cloud SDK.
  */
-function isForAnotherLibrary(given: unknown): boolean {
-  if (typeof given !== "object" || given === null) return given === true;
-  const isPlainObject = !ArrayBuffer.isView(given) && !("then" in given) && !("href" in given);
-  return isPlainObject && !CREDENTIALS_FIELDS.some((name) => name in given);
+function isForAnotherLibrary(credentialsOption: unknown): boolean {
+  if (typeof credentialsOption !== "object" || credentialsOption === null) {
+    return credentialsOption === true;
+  }
+  const isPlainObject =
+    !ArrayBuffer.isView(credentialsOption) &&
+    !("then" in credentialsOption) &&
+    !("href" in credentialsOption);
+  return isPlainObject && !CREDENTIALS_FIELDS.some((name) => name in credentialsOption);
 }
 
 /**

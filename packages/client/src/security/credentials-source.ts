@@ -8,7 +8,7 @@ import {
   createCredentials,
   credentialsError,
 } from "./credentials.ts";
-import { checkPem, parsePemCredentials } from "./pem-credentials.ts";
+import { validatePemCredentials, parsePemCredentials } from "./pem-credentials.ts";
 
 const FILE_MAX_BYTES: number = 1024 * 1024;
 const PATH_MAX_LENGTH = 400;
@@ -29,14 +29,14 @@ const FILE_PROBLEMS: Readonly<Record<string, string>> = {
 export class CredentialsSource {
   readonly #read: () => Credentials;
   readonly #paths: readonly string[];
-  #version: string | null;
+  #fingerprint: string | null;
   #current: Credentials;
 
   /** @throws RequestError `invalid` if `read` does. */
   constructor(read: () => Credentials, paths: readonly string[] = []) {
     this.#read = read;
     this.#paths = paths;
-    this.#version = filesVersion(paths);
+    this.#fingerprint = filesFingerprint(paths);
     this.#current = read();
   }
 
@@ -45,9 +45,9 @@ export class CredentialsSource {
    * credentials stay in use.
    */
   current(): Credentials {
-    const version = filesVersion(this.#paths);
-    if (version === null || version === this.#version) return this.#current;
-    this.#version = version;
+    const fingerprint = filesFingerprint(this.#paths);
+    if (fingerprint === null || fingerprint === this.#fingerprint) return this.#current;
+    this.#fingerprint = fingerprint;
     try {
       this.#current = this.#read();
     } catch (error) {
@@ -61,7 +61,7 @@ export class CredentialsSource {
  * A string that changes whenever one of the files does. Null if a file is missing, or is a pipe,
  * which can be read only once.
  */
-function filesVersion(paths: readonly string[]): string | null {
+function filesFingerprint(paths: readonly string[]): string | null {
   try {
     const fileStats = paths.map((path) => statSync(path, { bigint: true }));
     if (!fileStats.every((stats) => stats.isFile())) return null;
@@ -74,31 +74,34 @@ function filesVersion(paths: readonly string[]): string | null {
 }
 
 /** Resolves the path now, so that the file is still found if the working directory changes later. */
-function absolute(path: string): string {
-  return process.getBuiltinModule("node:path").resolve(withHome(path));
+function toAbsolutePath(path: string): string {
+  return process.getBuiltinModule("node:path").resolve(expandTilde(path));
 }
 
 /** The source for the option `credentials`. @throws RequestError `invalid`. */
-export function createCredentialsSource(given: unknown): CredentialsSource {
-  if (typeof given === "object" && given !== null && "href" in given) {
+export function createCredentialsSource(optionValue: unknown): CredentialsSource {
+  if (typeof optionValue === "object" && optionValue !== null && "href" in optionValue) {
     throw credentialsError("credentials", "expected a path, not a URL; pass fileURLToPath(url)");
   }
-  if (typeof given === "string" && !isFileContents(given)) {
-    if (given.trim() === "") throw credentialsError("credentials", "the path is empty");
-    const path = absolute(given.trim());
-    // `given` may be a secret that was passed by mistake. Errors hide any text that does not look
-    // like a path, but making a secret absolute would make it look like one. So use `path` only if
-    // the file exists or `given` already looks like a path.
+  if (typeof optionValue === "string" && !isFileContents(optionValue)) {
+    if (optionValue.trim() === "") throw credentialsError("credentials", "the path is empty");
+    const path = toAbsolutePath(optionValue.trim());
+    // `optionValue` may be a secret that was passed by mistake. Errors hide any text that does not
+    // look like a path, but making a secret absolute would make it look like one. So use `path`
+    // only if the file exists or `optionValue` already looks like a path.
     return new CredentialsSource(
-      () => readCredentials(existsSync(path) || PATH_PATTERN.test(given) ? path : given),
+      () =>
+        readCredentials(existsSync(path) || PATH_PATTERN.test(optionValue) ? path : optionValue),
       [path],
     );
   }
   return new CredentialsSource(() => {
-    if (typeof given === "string") return readCredentials(given);
-    if (ArrayBuffer.isView(given)) return readCredentials(decodePem(given, "credentials"));
-    const credentials = checkCredentials(given, "credentials");
-    checkPem(credentials, "credentials");
+    if (typeof optionValue === "string") return readCredentials(optionValue);
+    if (ArrayBuffer.isView(optionValue)) {
+      return readCredentials(decodePem(optionValue, "credentials"));
+    }
+    const credentials = checkCredentials(optionValue, "credentials");
+    validatePemCredentials(credentials, "credentials");
     return credentials;
   });
 }
@@ -112,8 +115,11 @@ function decodePem({ buffer, byteOffset, byteLength }: ArrayBufferView, source: 
 const TLS_FIELDS = ["ca", "cert", "key"];
 
 /** The source for the option `tls`. @throws RequestError `invalid`. */
-export function createTlsSource(given: unknown): CredentialsSource {
-  const fields = (typeof given === "object" ? { ...given } : {}) as Record<string, unknown>;
+export function createTlsSource(optionValue: unknown): CredentialsSource {
+  const fields = (typeof optionValue === "object" ? { ...optionValue } : {}) as Record<
+    string,
+    unknown
+  >;
   const unknownField = Object.keys(fields).find((name) => !TLS_FIELDS.includes(name));
   if (unknownField !== undefined) {
     const why = "a node is always verified, by the name in its certificate";
@@ -147,7 +153,7 @@ export function createTlsSource(given: unknown): CredentialsSource {
       ca: ca(),
       ...identity,
     });
-    checkPem(credentials, "tls");
+    validatePemCredentials(credentials, "tls");
     return credentials;
   }, paths);
 }
@@ -155,7 +161,7 @@ export function createTlsSource(given: unknown): CredentialsSource {
 /** `part` is PEM text, its bytes, or a path, which is added to `paths`. */
 function createPemReader(part: unknown, name: string, paths: string[]): () => string {
   if (typeof part === "string" && !isFileContents(part)) {
-    const path = absolute(part);
+    const path = toAbsolutePath(part);
     const source = `${name}: ${describePath(part)}`;
     paths.push(path);
     return () => decodePem(readSecretFile(path, source), source);
@@ -189,7 +195,7 @@ export function parseCredentials(
   const credentials = isPem
     ? parsePemCredentials(text, source)
     : checkCredentials(parseCredentialsJson(text, source), source);
-  checkPem(credentials, source);
+  validatePemCredentials(credentials, source);
   return credentials;
 }
 
@@ -223,7 +229,7 @@ function describePath(path: string): string {
 }
 
 /** Expands a `~` that no shell has expanded. */
-function withHome(path: string): string {
+function expandTilde(path: string): string {
   return expandHome(path, () => process.getBuiltinModule("node:os").homedir(), existsSync);
 }
 
@@ -255,5 +261,5 @@ export function readCredentials(path: string): Credentials {
       "it is encoded in base64; decode it, or pass the path of the file",
     );
   }
-  return parseCredentials(readSecretFile(withHome(path), source), source);
+  return parseCredentials(readSecretFile(expandTilde(path), source), source);
 }

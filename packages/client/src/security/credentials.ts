@@ -63,12 +63,12 @@ export function checkCredentials(value: unknown, source: string): Credentials {
       `this release reads only version ${VERSION} of credentials; upgrade it`,
     );
   }
-  const text = (name: string): string | undefined => {
+  const readTextField = (name: string): string | undefined => {
     const field = fields[name] ?? undefined;
     if (field === undefined || (typeof field === "string" && field !== "")) return field;
     throw credentialsError(source, `"${name}" must be text that is not empty`);
   };
-  const [clusterId = null, ca] = [text("clusterId"), text("ca")];
+  const [clusterId = null, ca] = [readTextField("clusterId"), readTextField("ca")];
   if (clusterId !== null && !isIdentifier(clusterId)) {
     throw credentialsError(source, '"clusterId" is not a cluster id');
   }
@@ -76,15 +76,15 @@ export function checkCredentials(value: unknown, source: string): Credentials {
     throw credentialsError(source, '"ca" is missing, so no node could be verified');
   }
   const endpoints = parseEndpoints(fields["endpoints"] ?? [], source);
-  return createCredentials({ clusterId, endpoints, ca, ...parseIdentity(text, source) });
+  return createCredentials({ clusterId, endpoints, ca, ...parseIdentity(readTextField, source) });
 }
 
 function parseIdentity(
-  text: (name: string) => string | undefined,
+  readTextField: (name: string) => string | undefined,
   source: string,
 ): Pick<Credentials, "user" | "certificate" | "key" | "password"> {
-  const [user, password] = [text("user"), text("password")];
-  const [certificate, key] = [text("certificate"), text("key")];
+  const [user, password] = [readTextField("user"), readTextField("password")];
+  const [certificate, key] = [readTextField("certificate"), readTextField("key")];
   if ((certificate === undefined) !== (key === undefined)) {
     throw credentialsError(source, '"certificate" and "key" belong together, and one is missing');
   }

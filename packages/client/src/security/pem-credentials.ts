@@ -58,31 +58,37 @@ function claimedIdentity({ subjectAltName }: X509Certificate): ReturnType<typeof
  */
 export function parsePemCredentials(text: string, source: string): Credentials {
   const certificates = parsePemCertificates(text, source);
-  const authorities = certificates.filter((each) => isAuthority(each));
-  if (authorities.length === 0) {
+  const caCertificates = certificates.filter((each) => isAuthority(each));
+  if (caCertificates.length === 0) {
     throw credentialsError(source, "it has no CA certificate to verify the nodes with; append one");
   }
-  const claims = certificates.map(claimedIdentity);
-  const trust = {
-    clusterId: claims.find((claim) => claim !== null)?.clusterId ?? null,
+  const claimedIdentities = certificates.map(claimedIdentity);
+  const caOnlyFields = {
+    clusterId: claimedIdentities.find((claim) => claim !== null)?.clusterId ?? null,
     endpoints: [],
-    ca: authorities.join(""),
+    ca: caCertificates.join(""),
   };
   const [firstKey] = parsePrivateKeys(text, source);
-  if (firstKey === undefined) return createCredentials(trust);
-  if (authorities.some((each) => each.checkPrivateKey(firstKey.key))) {
+  if (firstKey === undefined) return createCredentials(caOnlyFields);
+  if (caCertificates.some((each) => each.checkPrivateKey(firstKey.key))) {
     return parseAdminCredentials(text, source);
   }
   const leaf = certificates.find((each) => each.checkPrivateKey(firstKey.key));
   if (leaf === undefined) {
     throw credentialsError(source, "its private key matches none of its certificates");
   }
-  const chain = authorities.filter(({ issuer, subject }) => issuer !== subject);
+  const intermediateCas = caCertificates.filter(({ issuer, subject }) => issuer !== subject);
   // An intermediate CA may have several certificates, such as an expired one and its renewal. A
   // node remembers only the first that the client sends, and checks it again later. So put the
   // currently valid ones first.
-  chain.sort((a, b) => Number(isValidAt(b, Date.now())) - Number(isValidAt(a, Date.now())));
-  return createCredentials({ ...trust, certificate: [leaf, ...chain].join(""), key: firstKey.pem });
+  intermediateCas.sort(
+    (a, b) => Number(isValidAt(b, Date.now())) - Number(isValidAt(a, Date.now())),
+  );
+  return createCredentials({
+    ...caOnlyFields,
+    certificate: [leaf, ...intermediateCas].join(""),
+    key: firstKey.pem,
+  });
 }
 
 function parseAdminCredentials(text: string, source: string): Credentials {
@@ -113,7 +119,10 @@ export function isClusterKey({ ca, key = "" }: Credentials): boolean {
  *
  * @throws RequestError `invalid`.
  */
-export function checkPem({ ca, certificate, key }: Credentials, source: string): void {
+export function validatePemCredentials(
+  { ca, certificate, key }: Credentials,
+  source: string,
+): void {
   parsePemCertificates(ca, `${source}, ca`);
   if (certificate === undefined || key === undefined) return;
   const [leaf] = parsePemCertificates(certificate, `${source}, certificate`);

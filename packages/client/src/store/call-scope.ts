@@ -10,7 +10,7 @@ import {
   type RequestLimits,
   limitsAfter,
   effectiveTimeoutMs,
-  EXTRA_MS,
+  SLOW_MODE_EXTENSION_KEY,
 } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
@@ -28,10 +28,10 @@ export class CallScope implements ClientResource {
    */
   readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;
-  readonly #abort: AbortController = publicAbortController();
+  readonly #abortController: AbortController = publicAbortController();
   readonly #callerSignal: AbortSignal | null;
   readonly #timer: StackTimer;
-  readonly #onAbort: () => void;
+  readonly #endAsCanceled: () => void;
 
   /**
    * @param subject names the call in errors: "the transaction".
@@ -42,21 +42,21 @@ export class CallScope implements ClientResource {
     const fail = (code: "timeout" | "canceled", why: string): void =>
       this.end(new RequestError(code, "notApplied", { message: `${subject} ${why}` }));
     calls.add(this);
-    this.remainingLimits = limitsLeft(stack, limits);
+    this.remainingLimits = trackRemainingLimits(stack, limits);
     this.#calls = calls;
     const timeoutMs = (): number => effectiveTimeoutMs(limits);
     this.#timer = atExtendableDeadline(stack, timeoutMs, () =>
       fail("timeout", `did not finish within ${timeoutMs()} ms`),
     );
     this.#callerSignal = limits.signal;
-    this.#onAbort = () => fail("canceled", "was canceled by its abort signal");
-    addAbortListener(this.#callerSignal, this.#onAbort);
-    if (this.#callerSignal?.aborted === true) this.#onAbort();
+    this.#endAsCanceled = () => fail("canceled", "was canceled by its abort signal");
+    addAbortListener(this.#callerSignal, this.#endAsCanceled);
+    if (this.#callerSignal?.aborted === true) this.#endAsCanceled();
   }
 
   /** Aborts with a RequestError whose outcome is `notApplied`. */
   get signal(): AbortSignal {
-    return this.#abort.signal;
+    return this.#abortController.signal;
   }
 
   /** Runs `work` and settles like it, unless the scope ends first. */
@@ -89,7 +89,7 @@ export class CallScope implements ClientResource {
 
   /** Aborts {@link signal} with `error`, which rejects the pending waits. */
   end(error: RequestError): void {
-    this.#abort.abort(error);
+    this.#abortController.abort(error);
   }
 
   /** Called when the client finds that the cluster was restored or recovered. */
@@ -99,14 +99,14 @@ export class CallScope implements ClientResource {
 
   /** Cancels the call's pending requests and sleeps, and then calls {@link release}. */
   cancel(): void {
-    this.#onAbort();
+    this.#endAsCanceled();
     this.release();
   }
 
   /** Stops the timer and unregisters this scope. Use it when the call is over. */
   release(): void {
     this.#timer.cancel();
-    removeAbortListener(this.#callerSignal, this.#onAbort);
+    removeAbortListener(this.#callerSignal, this.#endAsCanceled);
     this.#calls.remove(this);
   }
 }
@@ -115,13 +115,23 @@ export class CallScope implements ClientResource {
  * For a call that makes several requests: returns a function that gives the remaining timeout and
  * the signal.
  */
-export function limitsLeft(stack: NetworkStack, limits: RequestLimits): () => RequestLimits {
+export function trackRemainingLimits(
+  stack: NetworkStack,
+  limits: RequestLimits,
+): () => RequestLimits {
   const beganMs = stack.nowMs();
   return () => limitsAfter(limits, stack.nowMs() - beganMs);
 }
 
 /** `limits` as the options of a public method. */
-export function toRequestOptions({ timeoutMs, signal, extraMs }: RequestLimits): RequestOptions {
-  const timeout = extraMs === undefined ? { timeoutMs } : { timeoutMs, [EXTRA_MS]: extraMs };
+export function toRequestOptions({
+  timeoutMs,
+  signal,
+  slowModeExtensionMs,
+}: RequestLimits): RequestOptions {
+  const timeout =
+    slowModeExtensionMs === undefined
+      ? { timeoutMs }
+      : { timeoutMs, [SLOW_MODE_EXTENSION_KEY]: slowModeExtensionMs };
   return signal === null ? timeout : { ...timeout, signal };
 }

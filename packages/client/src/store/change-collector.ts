@@ -3,12 +3,12 @@ import {
   lazilyCopiedRecord,
   type StoredRecord,
   storedRecord,
-  type ValueAccess,
+  type ValueReadTracker,
 } from "../values/stored-record.ts";
 import type { KeyEvent, WatchChange } from "./watch-options.ts";
 
 /** Approximate memory overhead of an event, in addition to its keys and values. */
-const EVENT_BYTES = 400;
+const EVENT_OVERHEAD_BYTES = 400;
 
 /**
  * Caches the events of a message that goes to several watches, so that each value is copied only
@@ -23,7 +23,7 @@ export class ChangeCollector {
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
   /** Tracks whether the program has read a shared value as raw bytes. */
-  readonly #valueAccess: ValueAccess = { hasReadRawBytes: false };
+  readonly #valueAccess: ValueReadTracker = { hasReadValue: false };
   readonly #toSharedRecord = (record: KeyRecord): StoredRecord =>
     lazilyCopiedRecord(record, this.#valueAccess);
   #events: KeyEvent[] = [];
@@ -56,7 +56,7 @@ export class ChangeCollector {
     this.#deliverBuffered();
     if (revision < this.nextRevision) return;
     this.nextRevision = revision + 1;
-    if (this.#deliversProgress) this.#deliver({ revision, events: [] }, EVENT_BYTES);
+    if (this.#deliversProgress) this.#deliver({ revision, events: [] }, EVENT_OVERHEAD_BYTES);
   }
 
   /** Discards an incomplete revision. The next stream sends it again from its start. */
@@ -70,14 +70,14 @@ export class ChangeCollector {
     if (modRevision < this.nextRevision) return;
     if (modRevision > this.nextRevision) this.#deliverBuffered();
     this.nextRevision = modRevision;
-    const before = prevKv === null ? null : toRecord(prevKv);
-    const event = { type, kv: toRecord(kv), prevKv: before };
+    const previousRecord = prevKv === null ? null : toRecord(prevKv);
+    const event = { type, kv: toRecord(kv), prevKv: previousRecord };
     // Start with an array literal: most revisions have one event, and V8 would allocate 17 slots
     // for a `push` to an empty array.
     if (this.#events.length === 0) this.#events = [event];
     else this.#events.push(event);
     const valueBytes = kv.value.byteLength + (prevKv?.value.byteLength ?? 0);
-    this.#bytes += EVENT_BYTES + 2 * kv.key.byteLength + valueBytes;
+    this.#bytes += EVENT_OVERHEAD_BYTES + 2 * kv.key.byteLength + valueBytes;
   }
 
   #deliverBuffered(): void {
@@ -91,8 +91,8 @@ export class ChangeCollector {
 }
 
 function getSharedEvents(message: WatchEvents): readonly WatchEvent[] {
-  const known = sharedEvents.get(message);
-  if (known !== undefined) return known;
+  const cached = sharedEvents.get(message);
+  if (cached !== undefined) return cached;
   const events = message.events.map(({ type, kv, prevKv }) => ({
     type,
     kv: withCopiedValue(kv),

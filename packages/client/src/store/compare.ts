@@ -1,7 +1,7 @@
 import type { Compare, CompareResult, LeaseId } from "@quorate/wire";
 import { type ByteSource, valueArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { wholeNumber } from "../arguments/options-argument.ts";
+import { requireWholeNumber } from "../arguments/options-argument.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 
@@ -50,7 +50,7 @@ export function compare<Target extends keyof CompareOperands>(
     case "version":
     case "create":
     case "mod": {
-      const number = wholeNumber("operand", operand, 0, Number.MAX_SAFE_INTEGER);
+      const number = requireWholeNumber("operand", operand, 0, Number.MAX_SAFE_INTEGER);
       return { key, rangeEnd, result, target: targetName, operand: number };
     }
     case "value":

@@ -12,17 +12,17 @@ const READS_MAX = 32;
 export interface ClockReading {
   readonly atMs: number;
   /** System uptime minus the monotonic clock at that time. It grows while the machine is suspended. */
-  readonly clockGapMs: number;
+  readonly uptimeOffsetMs: number;
 }
 
 export function readClock(platform: ClientPlatform): ClockReading {
-  return { atMs: platform.stack.nowMs(), clockGapMs: readUptimeOffsetMs(platform) };
+  return { atMs: platform.stack.nowMs(), uptimeOffsetMs: readUptimeOffsetMs(platform) };
 }
 
 /** Includes the time during which the machine was suspended. */
 export function elapsedMs(since: ClockReading, platform: ClientPlatform): number {
-  const { atMs, clockGapMs } = readClock(platform);
-  return atMs - since.atMs + Math.max(0, clockGapMs - since.clockGapMs);
+  const { atMs, uptimeOffsetMs } = readClock(platform);
+  return atMs - since.atMs + Math.max(0, uptimeOffsetMs - since.uptimeOffsetMs);
 }
 
 /**

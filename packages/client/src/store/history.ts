@@ -1,11 +1,15 @@
 import { isDate } from "node:util/types";
 import type { HistoryCursor, HistoryReply, HistoryRequest, RecordedChange } from "@quorate/wire";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS, PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
+import {
+  CANCELLATION_OPTION_NAMES,
+  PassedOptions,
+  type RequestLimits,
+} from "../arguments/options-argument.ts";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { LoopStream } from "../runtime/loop-stream.ts";
+import { CancellableIterator } from "../runtime/loop-stream.ts";
 import { historyChangedError } from "../runtime/request-error.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
@@ -59,7 +63,13 @@ export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, Asy
 
 type Selection = Omit<HistoryRequest, "type" | "requestId">;
 
-const OPTIONS = [...LIMIT_OPTIONS, "fromRevision", "toRevision", "limit", "order"];
+const HISTORY_OPTION_NAMES = [
+  ...CANCELLATION_OPTION_NAMES,
+  "fromRevision",
+  "toRevision",
+  "limit",
+  "order",
+];
 
 /** @throws RequestError `invalid`. */
 export function readHistory(
@@ -68,13 +78,13 @@ export function readHistory(
   options: OrDefault<HistoryOptions>,
 ): HistoryStream {
   const range = keysArgument(keys, options);
-  const passed = new PassedOptions(options, OPTIONS);
+  const passed = new PassedOptions(options, HISTORY_OPTION_NAMES);
   const selection = {
     ...range,
-    fromRevision: passed.count("fromRevision", 0) ?? 0,
-    toRevision: passed.count("toRevision", 0) ?? 0,
-    limit: passed.count("limit", 0) ?? 0,
-    isOldestFirst: passed.word("order", ["newest", "oldest"]) === "oldest",
+    fromRevision: passed.integer("fromRevision", 0) ?? 0,
+    toRevision: passed.integer("toRevision", 0) ?? 0,
+    limit: passed.integer("limit", 0) ?? 0,
+    isOldestFirst: passed.oneOf("order", ["newest", "oldest"]) === "oldest",
     cursor: null,
   };
   return new HistoryReader(calls, selection, calls.limitsOf(passed));
@@ -93,11 +103,11 @@ export function revisionAt(
     fields: () => ({ timeMs: Math.max(0, time.getTime()) }),
     read: ({ revision }) => ({ revision }),
   });
-  const limits = calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+  const limits = calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
   return calls.call(0, limits, { ...request, need: "led" }).then(({ revision }) => revision);
 }
 
-class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
+class HistoryReader extends CancellableIterator<HistoryChange> implements HistoryStream {
   revision = 0;
   compactRevision = 0;
   readonly #calls: ClientCalls;
@@ -116,8 +126,8 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
     let selection: Selection | null = this.#selection;
     while (selection !== null) {
       const page: HistoryReply = await this.#requestPage(selection, signal);
-      if (lineage.endedBy !== null) {
-        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
+      if (lineage.endReason !== null) {
+        throw this.#calls.takeUnreportedHistoryError() ?? historyChangedError(lineage.endReason);
       }
       if (selection.cursor === null) this.revision = page.revision;
       this.compactRevision = page.compactRevision;
@@ -128,15 +138,15 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
 
   #nextSelection(
     selection: Selection,
-    count: number,
+    receivedCount: number,
     cursor: HistoryCursor | null,
   ): Selection | null {
     const { limit, toRevision } = selection;
-    if (cursor === null || (limit > 0 && count >= limit)) return null;
+    if (cursor === null || (limit > 0 && receivedCount >= limit)) return null;
     return {
       ...selection,
       cursor,
-      limit: limit === 0 ? 0 : limit - count,
+      limit: limit === 0 ? 0 : limit - receivedCount,
       toRevision: toRevision === 0 ? this.revision : Math.min(toRevision, this.revision),
     };
   }
@@ -146,7 +156,7 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
       verb: "history",
       fields: () => selection,
       read: (reply) => {
-        this.#calls.saw(reply.revision);
+        this.#calls.noteRevision(reply.revision);
         return reply;
       },
     });

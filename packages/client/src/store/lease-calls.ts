@@ -3,7 +3,7 @@ import type { StackTimer } from "@quorate/wire/net";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { GRANT_RULES } from "../arguments/foreign-options.ts";
+import { GRANT_LEASE_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import {
   PassedOptions,
@@ -22,7 +22,7 @@ import {
   type TimeToLiveOptions,
 } from "./lease.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
-import { limitsLeft } from "./call-scope.ts";
+import { trackRemainingLimits } from "./call-scope.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
@@ -30,16 +30,16 @@ import type { OrDefault } from "../arguments/or-default.ts";
  * If granting a lease takes this fraction of its TTL or more, the client renews the lease before it
  * returns it to the caller.
  */
-const STALE_FRACTION = 1 / 2;
+const SLOW_GRANT_TTL_FRACTION = 1 / 2;
 
-const CHECK_INTERVAL_MS = 1000;
+const EXISTENCE_CHECK_INTERVAL_MS = 1000;
 /**
  * The most leases whose existence is checked per interval. A client with more leases checks them in
  * rotation.
  */
-const CHECKS_MAX = 32;
+const EXISTENCE_CHECKS_MAX = 32;
 
-type Renewal = Omit<GrantedLease, "id" | "keepAlive">;
+type LeaseValidity = Omit<GrantedLease, "id" | "keepAlive">;
 
 export interface GrantLeaseOptions extends RequestOptions {
   /** Whether the client keeps the lease alive automatically. Default: true. */
@@ -51,57 +51,63 @@ export interface GrantLeaseOptions extends RequestOptions {
 /** The client's lease requests. */
 export class LeaseCalls {
   readonly #calls: ClientCalls;
-  readonly #held: HeldLeases;
+  readonly #heldLeases: HeldLeases;
 
   constructor(calls: ClientCalls, held: HeldLeases = new HeldLeases(calls)) {
     this.#calls = calls;
-    this.#held = held;
+    this.#heldLeases = held;
   }
 
   /**
    * Returns a `LeaseCalls` that tracks the same leases, but sends its requests through `calls`.
    * Used by a namespace, which is a client restricted to a key prefix.
    */
-  through(calls: ClientCalls): LeaseCalls {
-    return new LeaseCalls(calls, this.#held);
+  withCalls(calls: ClientCalls): LeaseCalls {
+    return new LeaseCalls(calls, this.#heldLeases);
   }
 
   /** Whether this client has a live lease. */
-  get holdsAny(): boolean {
-    return !this.#held.isEmpty;
+  get holdsAnyLease(): boolean {
+    return !this.#heldLeases.isEmpty;
   }
 
   async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
-    const wantedMs = ttlArgument(ttlMs);
+    const requestedTtlMs = ttlArgument(ttlMs);
     // `PassedOptions` rejects an unknown option that looks like a misspelling of a known one. A
     // caller may reuse a put's options here, and their `lease` would look like a misspelled
     // `leaseId`. So list `leaseId` as known only if the caller passed it.
     const leaseIdOption = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
-    const known = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
-    const passed = new PassedOptions(options, known, GRANT_RULES);
+    const knownOptions = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
+    const passed = new PassedOptions(options, knownOptions, GRANT_LEASE_RULES);
     const keepAlive = passed.flag("keepAlive", true);
     const { random, stack } = this.#calls.context.platform;
     const leaseId = leaseArgument("leaseId", passed.get("leaseId") ?? newLeaseId(random));
     const limits = this.#calls.limitsOf(passed);
-    const remainingLimits = limitsLeft(stack, limits);
+    const remainingLimits = trackRemainingLimits(stack, limits);
     const beganMs = stack.nowMs();
-    const isStale = ({ sinceMs, ttlMs: grantedMs }: Renewal): boolean =>
-      stack.nowMs() - sinceMs >= grantedMs * STALE_FRACTION;
-    let granted = await this.#grant(leaseId, wantedMs, limits);
+    const needsRenewal = ({ sentAtMs, ttlMs: grantedMs }: LeaseValidity): boolean =>
+      stack.nowMs() - sentAtMs >= grantedMs * SLOW_GRANT_TTL_FRACTION;
+    let granted = await this.#grant(leaseId, requestedTtlMs, limits);
     // If the grant took much of its TTL, the lease may already have expired. Renew it, or grant it
     // again, before returning it.
-    while (keepAlive && isStale(granted) && stack.nowMs() < beganMs + effectiveTimeoutMs(limits)) {
+    while (
+      keepAlive &&
+      needsRenewal(granted) &&
+      stack.nowMs() < beganMs + effectiveTimeoutMs(limits)
+    ) {
       const renewed = await this.#renewGranted(leaseId, remainingLimits());
       granted =
-        renewed.ttlMs === 0 ? await this.#grant(leaseId, wantedMs, remainingLimits()) : renewed;
+        renewed.ttlMs === 0
+          ? await this.#grant(leaseId, requestedTtlMs, remainingLimits())
+          : renewed;
       if (granted === renewed) break;
     }
     const lease = new ClientLease(this.#calls, this, { id: leaseId, ...granted, keepAlive });
-    this.#held.add(lease);
+    this.#heldLeases.add(lease);
     return lease;
   }
 
-  #grant(leaseId: LeaseId, ttlMs: number, limits: RequestLimits): Promise<Renewal> {
+  #grant(leaseId: LeaseId, ttlMs: number, limits: RequestLimits): Promise<LeaseValidity> {
     const { platform } = this.#calls.context;
     // Count the TTL from the first attempt: the grant may be retried, but an earlier attempt may be
     // the one that took effect.
@@ -115,8 +121,8 @@ export class LeaseCalls {
           return { leaseId, ttlMs, session: session() };
         },
         read: (reply) => {
-          this.#calls.saw(reply.revision);
-          return { ttlMs: reply.ttlMs, sinceMs: sentAtMs, clockGapMs: uptimeOffsetMs };
+          this.#calls.noteRevision(reply.revision);
+          return { ttlMs: reply.ttlMs, sentAtMs: sentAtMs, uptimeOffsetMs: uptimeOffsetMs };
         },
       }),
     );
@@ -126,13 +132,13 @@ export class LeaseCalls {
    * Sends a keep-alive for a lease that was just granted. The result's `ttlMs` is 0 if the lease
    * has already expired.
    */
-  async #renewGranted(leaseId: LeaseId, limits: RequestLimits): Promise<Renewal> {
+  async #renewGranted(leaseId: LeaseId, limits: RequestLimits): Promise<LeaseValidity> {
     const { platform } = this.#calls.context;
-    let sent = { sinceMs: 0, clockGapMs: 0 };
+    let sent = { sentAtMs: 0, uptimeOffsetMs: 0 };
     const request = callRequest("LeaseKeepAlive", {
       verb: "lease grant",
       fields: () => {
-        sent = { sinceMs: platform.stack.nowMs(), clockGapMs: readUptimeOffsetMs(platform) };
+        sent = { sentAtMs: platform.stack.nowMs(), uptimeOffsetMs: readUptimeOffsetMs(platform) };
         return { leaseId };
       },
       read: ({ ttlMs }) => ({ ...sent, ttlMs }),
@@ -151,14 +157,14 @@ export class LeaseCalls {
   async revoke(lease: LeaseReference, options: OrDefault<RequestOptions>): Promise<void> {
     const leaseId = leaseArgument("lease", lease);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
-    this.#held.end(leaseId, "was given up by this client");
+    this.#heldLeases.end(leaseId, "was given up by this client");
     try {
       await this.#calls.write(0, limits, (session) =>
         callRequest("LeaseRevoke", {
           verb: "lease revocation",
           fields: () => ({ leaseId, session: session() }),
           read: (reply) => {
-            this.#calls.saw(reply.revision);
+            this.#calls.noteRevision(reply.revision);
             return true;
           },
         }),
@@ -194,7 +200,7 @@ export class LeaseCalls {
     const leaseId = leaseArgument("lease", lease);
     const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keys"]);
     const wantsKeys = passed.flag("keys", false);
-    const remainingLimits = limitsLeft(
+    const remainingLimits = trackRemainingLimits(
       this.#calls.context.platform.stack,
       this.#calls.limitsOf(passed),
     );
@@ -249,14 +255,14 @@ export function newLeaseId(random: () => number): LeaseId {
 }
 
 /**
- * The live leases of one client. Another program may revoke one at any time, and its next keep-alive may be
- * minutes away, so the leader is asked every second whether they still exist.
+ * The live leases of one client. Another program may revoke one at any time, and its next
+ * keep-alive may be minutes away, so the leader is asked every second whether they still exist.
  */
 class HeldLeases {
   readonly #calls: ClientCalls;
   /** In the order of their next checks. */
   readonly #leases = new Map<LeaseId, ClientLease>();
-  readonly #inFlight = new Set<LeaseId>();
+  readonly #idsBeingChecked = new Set<LeaseId>();
   #timer: StackTimer | null = null;
 
   constructor(calls: ClientCalls) {
@@ -281,7 +287,7 @@ class HeldLeases {
   }
 
   #checkLater(): void {
-    this.#timer = this.#calls.context.platform.stack.after(CHECK_INTERVAL_MS, () => {
+    this.#timer = this.#calls.context.platform.stack.after(EXISTENCE_CHECK_INTERVAL_MS, () => {
       this.#timer = null;
       if (this.#leases.size === 0) return;
       this.#checkLater();
@@ -293,7 +299,7 @@ class HeldLeases {
   #checkNextBatch(): void {
     const due: ClientLease[] = [];
     for (const lease of this.#leases.values()) {
-      if (due.length >= CHECKS_MAX) break;
+      if (due.length >= EXISTENCE_CHECKS_MAX) break;
       due.push(lease);
     }
     for (const lease of due) {
@@ -302,7 +308,10 @@ class HeldLeases {
       if (lease.signal.aborted) continue;
       this.#leases.delete(lease.id);
       this.#leases.set(lease.id, lease);
-      if (!this.#inFlight.has(lease.id) && this.#inFlight.size < CHECKS_MAX) {
+      if (
+        !this.#idsBeingChecked.has(lease.id) &&
+        this.#idsBeingChecked.size < EXISTENCE_CHECKS_MAX
+      ) {
         void this.#check(lease);
       }
     }
@@ -314,7 +323,7 @@ class HeldLeases {
       fields: () => ({ leaseId: id, keys: false }),
       read: ({ ttlMs }) => ({ isOver: ttlMs === null }),
     });
-    this.#inFlight.add(id);
+    this.#idsBeingChecked.add(id);
     try {
       const { isOver } = await this.#calls.callUnthrottled(
         { timeoutMs: this.#calls.timeoutMs, signal },
@@ -325,7 +334,7 @@ class HeldLeases {
       // The check fails without a leader or valid credentials. The lease's own expiry timer covers
       // that case.
     } finally {
-      this.#inFlight.delete(id);
+      this.#idsBeingChecked.delete(id);
     }
   }
 }

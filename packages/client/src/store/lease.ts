@@ -5,7 +5,7 @@ import type { ClientCalls, ClientResource } from "../connection/client-calls.ts"
 import type { RequestOptions } from "../connection/client-options.ts";
 import { expiringAbortController } from "../runtime/abort-listeners.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
-import { afterLong } from "../runtime/long-timer.ts";
+import { setLongTimeout } from "../runtime/long-timer.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { awaitDisposal } from "./disposal.ts";
@@ -80,9 +80,9 @@ export interface Lease extends AsyncDisposable {
 interface Renewal {
   readonly ttlMs: number;
   /** When the request was sent, on this client's clock. The TTL started no earlier. */
-  readonly sinceMs: number;
+  readonly sentAtMs: number;
   /** {@link readUptimeOffsetMs} at that time. */
-  readonly clockGapMs: number;
+  readonly uptimeOffsetMs: number;
 }
 
 export interface GrantedLease extends Renewal {
@@ -101,7 +101,7 @@ export class ClientLease implements Lease, ClientResource {
   readonly id: LeaseId;
   readonly ttlMs: number;
   readonly #calls: ClientCalls;
-  readonly #leases: LeaseRequests;
+  readonly #leaseRequests: LeaseRequests;
   readonly #controller: AbortController = expiringAbortController(() => this.#expireIfDue());
   /**
    * Whether `end` was called. This class checks this flag rather than `signal.aborted`, because
@@ -118,19 +118,19 @@ export class ClientLease implements Lease, ClientResource {
   #expiryTimer: StackTimer | null = null;
   #keepAliveTimer: StackTimer | null = null;
   /** Why the latest keep-alive was denied, if it was. */
-  #denial: RequestError | null = null;
+  #lastDenialError: RequestError | null = null;
   #isKeepAliveInFlight = false;
   #hasTimedOut = false;
   #revocation: Promise<void> | null = null;
 
   constructor(calls: ClientCalls, leases: LeaseRequests, lease: GrantedLease) {
     this.#calls = calls;
-    this.#leases = leases;
+    this.#leaseRequests = leases;
     this.id = lease.id;
     this.ttlMs = lease.ttlMs;
     calls.add(this);
     this.#renew(lease);
-    if (lease.keepAlive) this.#scheduleKeepAlive(lease.sinceMs);
+    if (lease.keepAlive) this.#scheduleKeepAlive(lease.sentAtMs);
   }
 
   get signal(): AbortSignal {
@@ -150,7 +150,7 @@ export class ClientLease implements Lease, ClientResource {
   }
 
   revoke(options: OrDefault<RequestOptions> = {}): Promise<void> {
-    this.#revocation ??= this.#leases.revoke(this.id, options).catch((error: unknown) => {
+    this.#revocation ??= this.#leaseRequests.revoke(this.id, options).catch((error: unknown) => {
       this.#revocation = null;
       throw error;
     });
@@ -161,7 +161,7 @@ export class ClientLease implements Lease, ClientResource {
   }
 
   timeToLive(options: OrDefault<TimeToLiveOptions> = {}): Promise<TimeToLive> {
-    return this.#leases.timeToLive(this.id, options);
+    return this.#leaseRequests.timeToLive(this.id, options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -184,11 +184,11 @@ export class ClientLease implements Lease, ClientResource {
     return this.#calls.context.platform.stack.nowMs();
   }
 
-  #renew({ sinceMs, ttlMs, clockGapMs }: Renewal): void {
-    this.#expiresAtMs = sinceMs + ttlMs;
-    this.#uptimeOffsetMs = clockGapMs;
+  #renew({ sentAtMs, ttlMs, uptimeOffsetMs }: Renewal): void {
+    this.#expiresAtMs = sentAtMs + ttlMs;
+    this.#uptimeOffsetMs = uptimeOffsetMs;
     this.#expiryTimer?.cancel();
-    this.#expiryTimer = this.#after(this.#expiresAtMs - this.#nowMs(), () => {
+    this.#expiryTimer = this.#startUnrefTimer(this.#expiresAtMs - this.#nowMs(), () => {
       // If a keep-alive is in flight, read the sockets before expiring. After a blocked event loop,
       // timers run first, although the reply may already have arrived.
       if (this.#isKeepAliveInFlight) {
@@ -207,7 +207,7 @@ export class ClientLease implements Lease, ClientResource {
   #expire(): void {
     this.#hasTimedOut = true;
     const message = `lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`;
-    const denial = this.#denial;
+    const denial = this.#lastDenialError;
     if (denial === null) this.end(leaseLostError(message));
     else {
       const details = { message: `${message}: ${denial.message}`, cause: denial };
@@ -222,7 +222,7 @@ export class ClientLease implements Lease, ClientResource {
   #scheduleKeepAlive(sentAtMs: number): void {
     const delayMs = sentAtMs + this.ttlMs * KEEP_ALIVE_FRACTION - this.#nowMs();
     if (delayMs <= 0) void this.#sendKeepAlive();
-    else this.#keepAliveTimer = this.#after(delayMs, () => void this.#sendKeepAlive());
+    else this.#keepAliveTimer = this.#startUnrefTimer(delayMs, () => void this.#sendKeepAlive());
   }
 
   /**
@@ -233,46 +233,46 @@ export class ClientLease implements Lease, ClientResource {
     const nowMs = this.#nowMs();
     const earliestMs = nowMs + Math.max(1, (this.#expiresAtMs - nowMs) * DENIED_RETRY_FRACTION);
     const atMs = Math.ceil(earliestMs / DENIED_RETRY_STEP_MS) * DENIED_RETRY_STEP_MS;
-    this.#keepAliveTimer = this.#after(atMs - nowMs, () => void this.#sendKeepAlive());
+    this.#keepAliveTimer = this.#startUnrefTimer(atMs - nowMs, () => void this.#sendKeepAlive());
   }
 
   /** Sends one keep-alive at a time, and retries for as long as the lease may be alive. */
   async #sendKeepAlive(): Promise<void> {
     const { platform } = this.#calls.context;
-    let sent = { sinceMs: this.#nowMs(), clockGapMs: this.#uptimeOffsetMs };
+    let sent = { sentAtMs: this.#nowMs(), uptimeOffsetMs: this.#uptimeOffsetMs };
     const request = callRequest("LeaseKeepAlive", {
       verb: "keep-alive",
       fields: () => {
-        sent = { sinceMs: this.#nowMs(), clockGapMs: readUptimeOffsetMs(platform) };
+        sent = { sentAtMs: this.#nowMs(), uptimeOffsetMs: readUptimeOffsetMs(platform) };
         return { leaseId: this.id };
       },
       read: ({ ttlMs }) => ({ ttlMs }),
     });
-    const leftMs = Math.max(1, this.#expiresAtMs - sent.sinceMs);
+    const remainingTtlMs = Math.max(1, this.#expiresAtMs - sent.sentAtMs);
     this.#isKeepAliveInFlight = true;
     try {
       const { ttlMs } = await this.#calls.callUnthrottled(
-        { timeoutMs: leftMs, signal: this.#controller.signal },
-        { ...request, attemptBaseMs: Math.min(this.#calls.timeoutMs, leftMs) },
+        { timeoutMs: remainingTtlMs, signal: this.#controller.signal },
+        { ...request, attemptBaseMs: Math.min(this.#calls.timeoutMs, remainingTtlMs) },
       );
-      this.#denial = null;
+      this.#lastDenialError = null;
       if (ttlMs === 0) this.end(leaseLostError(`lease ${this.id} was revoked or has expired`));
       else if (!this.#hasEnded) this.#renew({ ...sent, ttlMs });
     } catch (error) {
-      this.#denial = isDenied(error) ? error : null;
+      this.#lastDenialError = isDenied(error) ? error : null;
       // A failed keep-alive does not end the lease: the expiry timer does, unless a later
       // keep-alive succeeds first. Schedule the next attempt from now.
-      sent = { ...sent, sinceMs: this.#nowMs() };
+      sent = { ...sent, sentAtMs: this.#nowMs() };
     }
     this.#isKeepAliveInFlight = false;
     if (this.#hasEnded) return;
-    if (this.#denial === null) this.#scheduleKeepAlive(sent.sinceMs);
+    if (this.#lastDenialError === null) this.#scheduleKeepAlive(sent.sentAtMs);
     else this.#retryAfterDenial();
   }
 
   /** This timer does not keep the process alive. The client's connections do. */
-  #after(delayMs: number, fn: () => void): StackTimer {
-    const timer = afterLong(this.#calls.context.platform.stack, Math.max(0, delayMs), fn);
+  #startUnrefTimer(delayMs: number, fn: () => void): StackTimer {
+    const timer = setLongTimeout(this.#calls.context.platform.stack, Math.max(0, delayMs), fn);
     timer.unref();
     return timer;
   }

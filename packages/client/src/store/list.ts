@@ -6,7 +6,7 @@ import {
   visitPackedRecords,
 } from "@quorate/wire";
 import type { ClientCalls } from "../connection/client-calls.ts";
-import { limitsLeft } from "./call-scope.ts";
+import { trackRemainingLimits } from "./call-scope.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { readPage } from "./range-reader.ts";
 import type { ReadMode } from "./range-options.ts";
@@ -40,10 +40,10 @@ export async function list(
   limits: RequestLimits,
 ): Promise<ListResult> {
   const merger = new PageMerger(selection);
-  const remainingLimits = limitsLeft(calls.context.platform.stack, limits);
+  const remainingLimits = trackRemainingLimits(calls.context.platform.stack, limits);
   for (let next: RangeSelection | null = merger.nextSelection; next !== null;) {
     const page = await readPage(calls, { ...next, countsRest: true }, readMode, {
-      first: merger.revision,
+      firstPageRevision: merger.revision,
       limits: remainingLimits(),
     });
     next = merger.add(page);
@@ -73,7 +73,7 @@ class PageMerger {
     const hasTargetWithoutOrder = sortOrder === "none" && sortTarget !== "key";
     this.#selection = selection;
     this.#fetchLimit = limit === 0 ? Infinity : limit + 1;
-    this.#sortsAfterLimit = hasTargetWithoutOrder && limit > 0 && !hasFilter(selection);
+    this.#sortsAfterLimit = hasTargetWithoutOrder && limit > 0 && !hasRevisionFilter(selection);
     this.#compare = compareBy(sortTarget, sortOrder === "descend");
     this.nextSelection = {
       ...selection,
@@ -100,9 +100,9 @@ class PageMerger {
     // A decoded record holds typed-array views of the reply's buffer. Copy each record at once, so
     // that its views are short-lived. If a garbage collection finds hundreds of views alive, V8 may
     // allocate all later views in its old generation, which doubles the cost of a list.
-    const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
-    if (page.packed === undefined) for (const record of page.kvs) keep(record);
-    else visitPackedRecords(page.packed, keep);
+    const appendCopy = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
+    if (page.packed === undefined) for (const record of page.kvs) appendCopy(record);
+    else visitPackedRecords(page.packed, appendCopy);
     if (this.#firstPage === null) this.#firstPage = page;
     else if (!isInKeyOrder && (page.rest === null || this.#kvs.length >= 2 * this.#fetchLimit)) {
       // Sort and trim only after the last page, or once twice the limit has accumulated. Sorting
@@ -137,24 +137,24 @@ class PageMerger {
   }
 }
 
-function hasFilter(selection: RangeSelection): boolean {
+function hasRevisionFilter(selection: RangeSelection): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = selection;
   return [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
-    (by) => by > 0,
+    (revisionBound) => revisionBound > 0,
   );
 }
 
 /** Ties are broken by key. */
 function compareBy(target: SortTarget, isDescending: boolean): Compare {
-  const byTarget = COMPARE[target];
+  const byTarget = COMPARATORS[target];
   const sign = isDescending ? -1 : 1;
   return (a, b) => {
     const order = byTarget(a, b);
-    return order === 0 ? COMPARE.key(a, b) : sign * order;
+    return order === 0 ? COMPARATORS.key(a, b) : sign * order;
   };
 }
 
-const COMPARE: Readonly<Record<SortTarget, Compare>> = {
+const COMPARATORS: Readonly<Record<SortTarget, Compare>> = {
   key: (a, b) => Buffer.compare(a.key, b.key),
   version: (a, b) => a.version - b.version,
   create: (a, b) => a.createRevision - b.createRevision,

@@ -6,7 +6,7 @@ import { type KeyRange, type LeaseId, type PutOperation, rangeOperation } from "
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import {
   DELETE_RANGE_RULES,
-  PUT_STEP_RULES,
+  TXN_PUT_RULES,
   RANGE_READ_RULES,
 } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
@@ -14,7 +14,7 @@ import { PassedOptions } from "../arguments/options-argument.ts";
 import { makePrintable } from "../runtime/printable.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
-import { SELECT_OPTIONS, type SelectOptions, selectionArgument } from "./range-options.ts";
+import { SELECT_OPTIONS, type SelectOptions, parseRangeSelection } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { Step, type Steps } from "./step.ts";
 import {
@@ -77,25 +77,25 @@ export function put(
   value: ByteSource,
   options?: OrDefault<PutChoices>,
 ): Step<PutAnswer> {
-  const passed = new PassedOptions(options, PUT_STEP_OPTIONS, PUT_STEP_RULES);
-  return putStep(keyArgument(key), valueArgument(value), passed);
+  const passedOptions = new PassedOptions(options, PUT_STEP_OPTIONS, TXN_PUT_RULES);
+  return putStep(keyArgument(key), valueArgument(value), passedOptions);
 }
 
 /** Like {@link put}, for arguments that are already validated. */
 export function putStep(
   key: Uint8Array,
   value: Uint8Array,
-  passed: PassedOptions,
+  passedOptions: PassedOptions,
 ): Step<PutAnswer> {
-  const lease = passed.get("lease");
+  const lease = passedOptions.get("lease");
   const operation = {
     kind: "put",
     key,
     value,
     lease: lease === null ? null : leaseArgument("lease", lease),
-    ignoreValue: passed.flag("ignoreValue", false),
-    ignoreLease: passed.flag("ignoreLease", false),
-    prevKv: passed.flag("prevKv", false),
+    ignoreValue: passedOptions.flag("ignoreValue", false),
+    ignoreLease: passedOptions.flag("ignoreLease", false),
+    prevKv: passedOptions.flag("prevKv", false),
   } as const;
   if (operation.ignoreValue && value.byteLength > 0) {
     throw invalidArgument("value", value, "an empty value, because ignoreValue is set");
@@ -117,8 +117,8 @@ export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId):
 
 /** Reads keys. It sees the changes made by earlier steps. */
 export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListAnswer> {
-  const passed = new PassedOptions(options, SELECT_OPTIONS, RANGE_READ_RULES);
-  const selection = selectionArgument(keysArgument(keys, options), passed);
+  const passedOptions = new PassedOptions(options, SELECT_OPTIONS, RANGE_READ_RULES);
+  const selection = parseRangeSelection(keysArgument(keys, options), passedOptions);
   return new Step(rangeOperation(selection), (answer) =>
     answer.kind === "range"
       ? makePrintable({ ...answer, kvs: answer.kvs.map(storedRecord) })
@@ -128,13 +128,13 @@ export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListA
 
 /** Deletes keys. */
 export function deleteRange(keys: Keys, options?: OrDefault<DeleteChoices>): Step<DeleteAnswer> {
-  const passed = new PassedOptions(options, ["prevKv"], DELETE_RANGE_RULES);
-  return deleteStep(keysArgument(keys, options), passed);
+  const passedOptions = new PassedOptions(options, ["prevKv"], DELETE_RANGE_RULES);
+  return deleteStep(keysArgument(keys, options), passedOptions);
 }
 
 /** Like {@link deleteRange}, for arguments that are already validated. */
-export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteAnswer> {
-  const prevKv = passed.flag("prevKv", false);
+export function deleteStep(range: KeyRange, passedOptions: PassedOptions): Step<DeleteAnswer> {
+  const prevKv = passedOptions.flag("prevKv", false);
   return new Step({ kind: "deleteRange", ...range, prevKv }, (answer) =>
     answer.kind === "deleteRange"
       ? makePrintable({ ...answer, prevKvs: answer.prevKvs.map(storedRecord) })
@@ -150,9 +150,9 @@ export function txn<const Success extends Steps, const Failure extends Steps>(
   branches: Branches<Success, Failure>,
 ): Step<{ readonly kind: "txn" } & TransactionOutcome<Success, Failure>> {
   const transaction = transactionArgument(branches);
-  const copy = { ...branches };
+  const branchesCopy = { ...branches };
   return new Step({ kind: "txn", ...transaction }, (answer) => {
-    const outcome = answer.kind === "txn" ? readOutcome(copy, answer) : null;
+    const outcome = answer.kind === "txn" ? readOutcome(branchesCopy, answer) : null;
     return outcome === null ? null : makePrintable({ kind: "txn" as const, ...outcome });
   });
 }

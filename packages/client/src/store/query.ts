@@ -9,7 +9,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 import type { CallRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions } from "../connection/client-options.ts";
-import { type ReadMode, readModeArgument } from "./range-options.ts";
+import { type ReadMode, parseReadMode } from "./range-options.ts";
 
 /** Options for querying the application, the custom state machine that the cluster runs. */
 export interface QueryOptions extends GetOptions {
@@ -41,23 +41,23 @@ export async function queryApplication(
   if (typeof waitMs !== "number" || !(waitMs >= 0)) {
     throw invalidArgument("waitMs", waitMs, "a number of ms, 0 or more");
   }
-  const readMode = readModeArgument(passed, nodes);
+  const readMode = parseReadMode(passed, nodes);
   const limits = calls.limitsOf(passed);
   const deadlineMs = platform.stack.nowMs() + waitMs;
-  const leftMs = (): number => Math.max(0, Math.ceil(deadlineMs - platform.stack.nowMs()));
+  const remainingWaitMs = (): number => Math.max(0, Math.ceil(deadlineMs - platform.stack.nowMs()));
 
   // Send the first request without a wait. If the address is wrong or the cluster is too old for
   // queries, the call then fails within `timeoutMs`, not only after `waitMs`.
-  const first = queryRequest(calls, bytes, readMode, () => 0);
-  let { answer } = await calls.call(bytes.byteLength, limits, first);
-  while (answer === null && leftMs() > 0) {
+  const firstRequest = queryRequest(calls, bytes, readMode, () => 0);
+  let { answer } = await calls.call(bytes.byteLength, limits, firstRequest);
+  while (answer === null && remainingWaitMs() > 0) {
     const request = queryRequest(calls, bytes, readMode, () =>
-      Math.min(leftMs(), LONG_POLL_MAX_MS),
+      Math.min(remainingWaitMs(), LONG_POLL_MAX_MS),
     );
     // Long polls do not count towards the client's limit on requests in flight. Many waiting
     // queries could otherwise block all other requests.
     ({ answer } = await calls.callUnthrottled(
-      { timeoutMs: leftMs() + effectiveTimeoutMs(limits), signal: limits.signal },
+      { timeoutMs: remainingWaitMs() + effectiveTimeoutMs(limits), signal: limits.signal },
       { ...request, attemptBaseMs: effectiveTimeoutMs(limits) },
     ));
   }
@@ -65,15 +65,15 @@ export async function queryApplication(
 }
 
 /**
- * Builds a query request. `holdMs` returns how long the node may wait for an answer. `minIndex`
- * keeps the node from answering from an older state than this client has seen. A linearizable query
- * must go to a node that knows the leader, which `need: "led"` asks for.
+ * Builds a query request. `allowedReplyDelayMs` returns how long the node may wait for an answer.
+ * `minIndex` keeps the node from answering from an older state than this client has seen. A
+ * linearizable query must go to a node that knows the leader, which `need: "led"` asks for.
  */
 function queryRequest(
   calls: ClientCalls,
   query: Uint8Array,
   { consistency, maxStalenessMs, pinnedTo }: ReadMode,
-  holdMs: () => number,
+  longPollMs: () => number,
 ): CallRequest<{ readonly answer: Uint8Array | null }> {
   const { nodes } = calls.context;
   return {
@@ -85,17 +85,17 @@ function queryRequest(
       consistency,
       maxStalenessMs,
       minIndex: nodes.lineage.applicationIndex,
-      waitMs: holdMs(),
+      waitMs: longPollMs(),
     }),
     read: (reply) => {
       if (reply.type !== "QueryReply") return null;
-      calls.saw(reply.revision);
-      nodes.lineage.sawApplicationAt(reply.appliedIndex);
+      calls.noteRevision(reply.revision);
+      nodes.lineage.recordApplicationIndex(reply.appliedIndex);
       return { answer: reply.answer?.slice() ?? null };
     },
     effect: "read",
     need: consistency === "stale" ? "any" : "led",
     pinnedTo,
-    holdMs,
+    allowedReplyDelayMs: longPollMs,
   };
 }

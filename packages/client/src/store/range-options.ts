@@ -62,7 +62,12 @@ export interface RangeOptions extends RecordFilter, ReadOptions {
   readonly revision?: number;
 }
 
-const FILTERS = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
+const REVISION_FILTER_OPTIONS = [
+  "minModRevision",
+  "maxModRevision",
+  "minCreateRevision",
+  "maxCreateRevision",
+];
 export const READ_OPTIONS: readonly string[] = [
   "timeoutMs",
   "signal",
@@ -72,33 +77,33 @@ export const READ_OPTIONS: readonly string[] = [
 ];
 export const RANGE_OPTIONS: readonly string[] = [
   ...READ_OPTIONS,
-  ...FILTERS,
+  ...REVISION_FILTER_OPTIONS,
   "limit",
   "keysOnly",
   "revision",
 ];
-const ORDER_OPTIONS = ["order", "sortBy", "countOnly"];
-export const LIST_OPTIONS: readonly string[] = [...RANGE_OPTIONS, ...ORDER_OPTIONS];
+const SORT_AND_COUNT_OPTIONS = ["order", "sortBy", "countOnly"];
+export const LIST_OPTIONS: readonly string[] = [...RANGE_OPTIONS, ...SORT_AND_COUNT_OPTIONS];
 /** The options of a read inside a transaction. */
 export const SELECT_OPTIONS: readonly string[] = LIST_OPTIONS.filter(
   (name) => !READ_OPTIONS.includes(name),
 );
 
 /** @throws RequestError `invalid`. */
-export function selectionArgument(range: KeyRange, passed: PassedOptions): RangeSelection {
+export function parseRangeSelection(range: KeyRange, options: PassedOptions): RangeSelection {
   return {
     key: range.key,
     rangeEnd: range.rangeEnd,
-    revision: passed.count("revision", 0) ?? 0,
-    limit: passed.count("limit", 0) ?? 0,
-    sortOrder: passed.word("order", SORT_ORDERS),
-    sortTarget: passed.word("sortBy", SORT_TARGETS),
-    keysOnly: passed.flag("keysOnly", false),
-    countOnly: passed.flag("countOnly", false),
-    minModRevision: passed.count("minModRevision", 0) ?? 0,
-    maxModRevision: passed.count("maxModRevision", 0) ?? 0,
-    minCreateRevision: passed.count("minCreateRevision", 0) ?? 0,
-    maxCreateRevision: passed.count("maxCreateRevision", 0) ?? 0,
+    revision: options.integer("revision", 0) ?? 0,
+    limit: options.integer("limit", 0) ?? 0,
+    sortOrder: options.oneOf("order", SORT_ORDERS),
+    sortTarget: options.oneOf("sortBy", SORT_TARGETS),
+    keysOnly: options.flag("keysOnly", false),
+    countOnly: options.flag("countOnly", false),
+    minModRevision: options.integer("minModRevision", 0) ?? 0,
+    maxModRevision: options.integer("maxModRevision", 0) ?? 0,
+    minCreateRevision: options.integer("minCreateRevision", 0) ?? 0,
+    maxCreateRevision: options.integer("maxCreateRevision", 0) ?? 0,
   };
 }
 
@@ -110,14 +115,14 @@ export interface ReadMode {
 }
 
 /** @throws RequestError `invalid`. */
-export function readModeArgument(
-  passed: PassedOptions,
+export function parseReadMode(
+  options: PassedOptions,
   nodes: Pick<KnownNodes, "has" | "trust">,
 ): ReadMode {
-  const endpoint = passed.get("endpoint");
+  const endpoint = options.get("endpoint");
   const isKnown = typeof endpoint === "string" && nodes.has(endpoint);
   const pinnedTo = endpoint === null || isKnown ? endpoint : endpointArgument("endpoint", endpoint);
-  const { consistency, maxStalenessMs } = passed.freshness();
+  const { consistency, maxStalenessMs } = options.freshness();
   if (pinnedTo !== null) nodes.trust(pinnedTo);
   return { consistency, maxStalenessMs, pinnedTo };
 }

@@ -5,7 +5,7 @@ import {
   unpackRecords,
 } from "@quorate/wire";
 import type { ClientCalls } from "../connection/client-calls.ts";
-import { LoopStream } from "../runtime/loop-stream.ts";
+import { CancellableIterator } from "../runtime/loop-stream.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { historyChangedError } from "../runtime/request-error.ts";
 import type { ReadMode } from "./range-options.ts";
@@ -37,9 +37,9 @@ export interface RangeReaderOptions {
 
 /**
  * A {@link RecordStream} that prefetches the next page while the program consumes the current one.
- * It fails if the cluster is rebuilt or restored during the read, which sets `lineage.endedBy`.
+ * It fails if the cluster is rebuilt or restored during the read, which sets `lineage.endReason`.
  */
-export class RangeReader extends LoopStream<StoredRecord> implements RecordStream {
+export class RangeReader extends CancellableIterator<StoredRecord> implements RecordStream {
   revision = 0;
   readonly #calls: ClientCalls;
   readonly #options: RangeReaderOptions;
@@ -52,18 +52,18 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
     let { selection } = this.#options;
-    let pending: Promise<RangeReply> | null = this.#requestPage(selection, signal);
+    let nextPage: Promise<RangeReply> | null = this.#requestPage(selection, signal);
     const { lineage } = this.#calls.context.nodes;
-    while (pending !== null) {
-      const page: RangeReply = await pending.catch(rethrowToCaller);
-      if (lineage.endedBy !== null) {
-        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
+    while (nextPage !== null) {
+      const page: RangeReply = await nextPage.catch(rethrowToCaller);
+      if (lineage.endReason !== null) {
+        throw this.#calls.takeUnreportedHistoryError() ?? historyChangedError(lineage.endReason);
       }
       this.revision = selection.revision === 0 ? page.revision : selection.revision;
       const kvs = page.packed === undefined ? page.kvs : unpackRecords(page.packed);
-      const rest: RangeSelection | null = this.#nextSelection(selection, { ...page, kvs });
-      pending = rest === null ? null : this.#requestPage(rest, signal);
-      selection = rest ?? selection;
+      const nextSelection: RangeSelection | null = this.#nextSelection(selection, { ...page, kvs });
+      nextPage = nextSelection === null ? null : this.#requestPage(nextSelection, signal);
+      selection = nextSelection ?? selection;
       for (const record of kvs) yield storedRecord(record);
     }
   }
@@ -78,7 +78,7 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
   #requestPage(selection: RangeSelection, signal: AbortSignal): Promise<RangeReply> {
     const { readMode, limits } = this.#options;
     const page = readPage(this.#calls, selection, readMode, {
-      first: this.revision === 0 ? null : this.revision,
+      firstPageRevision: this.revision === 0 ? null : this.revision,
       limits: { ...limits, signal },
     });
     // Avoid an unhandled rejection: this promise is awaited only after the program has consumed the
@@ -89,18 +89,18 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
 }
 
 /**
- * Reads as much of a range as fits in one reply. `firstPageRevision` is the revision at which the first page
- * was read, or null when requesting that page. All nodes hold the same data at a given revision, so
- * later pages are stale reads, which do not involve the leader.
+ * Reads as much of a range as fits in one reply. `firstPageRevision` is the revision at which the
+ * first page was read, or null when requesting that page. All nodes hold the same data at a given
+ * revision, so later pages are stale reads, which do not involve the leader.
  */
 export function readPage(
   calls: ClientCalls,
   selection: RangeSelection & Pick<RangeRequest, "countsRest">,
   { consistency, maxStalenessMs, pinnedTo }: ReadMode,
   {
-    first: firstPageRevision,
+    firstPageRevision,
     limits,
-  }: { readonly first: number | null; readonly limits: RequestLimits },
+  }: { readonly firstPageRevision: number | null; readonly limits: RequestLimits },
 ): Promise<RangeReply> {
   const freshness =
     firstPageRevision === null
@@ -115,7 +115,7 @@ export function readPage(
       minRevision: firstPageRevision ?? calls.revision,
     }),
     read: (reply) => {
-      calls.saw(reply.revision);
+      calls.noteRevision(reply.revision);
       return reply;
     },
   });

@@ -12,8 +12,8 @@ import {
   type ListOptions,
   RANGE_OPTIONS,
   type RangeOptions,
-  readModeArgument,
-  selectionArgument,
+  parseReadMode,
+  parseRangeSelection,
 } from "./range-options.ts";
 import { RangeReader, type RecordStream } from "./range-reader.ts";
 import { storedValue, type StoredValue } from "../values/stored-record.ts";
@@ -37,14 +37,14 @@ export class Reads {
 
   get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult> {
     const keyBytes = oneKeyArgument(key, "list");
-    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
-    const { consistency, maxStalenessMs, pinnedTo } = readModeArgument(
-      passed,
+    const passedOptions = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
+    const { consistency, maxStalenessMs, pinnedTo } = parseReadMode(
+      passedOptions,
       this.#calls.context.nodes,
     );
     // Other requests use the `callRequest` helper, which copies a message field by field. `get` is
     // a hot path, so it builds its message directly.
-    return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passed), {
+    return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passedOptions), {
       verb: "get",
       build: (requestId) => ({
         type: "Get",
@@ -54,38 +54,38 @@ export class Reads {
         maxStalenessMs,
         minRevision: this.#calls.revision,
       }),
-      read: this.#readGet,
+      read: this.#handleGetReply,
       effect: "read",
       need: consistency === "stale" ? "any" : "led",
       pinnedTo,
     });
   }
 
-  readonly #readGet = (reply: ClientReply): ValueResult | null => {
+  readonly #handleGetReply = (reply: ClientReply): ValueResult | null => {
     if (reply.type !== "GetReply") return null;
     const { found, revision, appliedIndex, ageMs } = reply;
-    this.#calls.saw(revision);
+    this.#calls.noteRevision(revision);
     return { found: found === null ? null : storedValue(found), revision, appliedIndex, ageMs };
   };
 
   list(keys: Keys, options: OrDefault<ListOptions>): Promise<ListResult> {
     const range = keysArgument(keys, options);
-    const passed = new PassedOptions(options, LIST_OPTIONS, LIST_RULES);
-    const selection = selectionArgument(range, passed);
+    const passedOptions = new PassedOptions(options, LIST_OPTIONS, LIST_RULES);
+    const selection = parseRangeSelection(range, passedOptions);
     return list(
       this.#calls,
       selection,
-      readModeArgument(passed, this.#calls.context.nodes),
-      this.#calls.limitsOf(passed),
+      parseReadMode(passedOptions, this.#calls.context.nodes),
+      this.#calls.limitsOf(passedOptions),
     );
   }
 
   range(keys: Keys, options: OrDefault<RangeOptions>): RecordStream {
     const range = keysArgument(keys, options);
-    const passed = new PassedOptions(options, RANGE_OPTIONS, RANGE_RULES);
-    const selection = selectionArgument(range, passed);
-    const readMode = readModeArgument(passed, this.#calls.context.nodes);
-    const limits = this.#calls.limitsOf(passed);
+    const passedOptions = new PassedOptions(options, RANGE_OPTIONS, RANGE_RULES);
+    const selection = parseRangeSelection(range, passedOptions);
+    const readMode = parseReadMode(passedOptions, this.#calls.context.nodes);
+    const limits = this.#calls.limitsOf(passedOptions);
     return new RangeReader(this.#calls, { selection, readMode, limits });
   }
 

@@ -1,10 +1,10 @@
 import type { Operation, OperationAnswer } from "@quorate/wire";
-import { shareAcrossCopies } from "../runtime/shared-class.ts";
+import { enableInstanceofAcrossLibraryCopies } from "../runtime/shared-class.ts";
 
 /** One operation in a branch of a transaction, as created by `op.get`, `op.put` and the like. */
 export class Step<Answer> {
   static {
-    shareAcrossCopies(this, "Step");
+    enableInstanceofAcrossLibraryCopies(this, "Step");
   }
 
   readonly operation: Operation;

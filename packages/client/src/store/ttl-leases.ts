@@ -8,7 +8,7 @@ import { type LeaseId, LIMITS } from "@quorate/wire";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { CallScope, limitsLeft } from "./call-scope.ts";
+import { CallScope, trackRemainingLimits } from "./call-scope.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { readUptimeOffsetMs, SUSPENSION_MIN_MS } from "./lease.ts";
@@ -22,12 +22,12 @@ const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
 const TTL_MAX_MS = 8e12;
 /**
  * Keys that expire in the same time window share a lease, so a key outlives its TTL by at most one
- * window: 100 ms, or up to `WINDOW_FRACTION` of the TTL.
+ * window: 100 ms, or up to `WINDOW_FRACTION_OF_TTL` of the TTL.
  */
 const WINDOW_MIN_MS = 100;
-const WINDOW_FRACTION = 0.02;
+const WINDOW_FRACTION_OF_TTL = 0.02;
 const WINDOWS_MAX = 4096;
-const ATTEMPTS_MAX = 3;
+const WRITE_ATTEMPTS_MAX = 3;
 
 /** Identifies the expiry window of a key that is put now. */
 interface WindowId {
@@ -37,12 +37,12 @@ interface WindowId {
 }
 
 /** The keys whose deadlines lie in one short span of time. */
-interface Window {
+interface ExpiryWindow {
   /**
    * System uptime minus the monotonic clock, when the window was created. If this offset has grown
    * since, the machine was suspended.
    */
-  readonly clockGapMs: number;
+  readonly uptimeOffsetMs: number;
   /**
    * The grant of the shared lease, which expires at the end of the window. Null until a second key
    * needs it.
@@ -66,14 +66,14 @@ export function ttlArgument(ttlMs: unknown): number | null {
 }
 
 /** The `ttlMs` option of a put, or null. @throws RequestError `invalid`. */
-export function ttlOption(passed: PassedOptions): number | null {
-  const ttlMs = ttlArgument(passed.get("ttlMs"));
+export function ttlOption(options: PassedOptions): number | null {
+  const ttlMs = ttlArgument(options.get("ttlMs"));
   if (ttlMs === null) return null;
-  const conflicting = ["lease", "ignoreLease"].find((name) => passed.isChosen(name));
+  const conflicting = ["lease", "ignoreLease"].find((name) => options.isEnabled(name));
   if (conflicting === undefined) return ttlMs;
   throw invalidArgument(
     conflicting,
-    passed.get(conflicting),
+    options.get(conflicting),
     `no ${conflicting}, because ttlMs is set`,
   );
 }
@@ -82,7 +82,7 @@ export function ttlOption(passed: PassedOptions): number | null {
 export class TtlLeases {
   readonly #calls: ClientCalls;
   /** Keyed by width and end time, oldest first. */
-  readonly #windows = new Map<string, Window>();
+  readonly #windows = new Map<string, ExpiryWindow>();
 
   constructor(calls: ClientCalls) {
     this.#calls = calls;
@@ -99,14 +99,14 @@ export class TtlLeases {
     limits: RequestLimits,
     write: (leaseOf: (ttlMs: number) => LeaseId, limits: RequestLimits) => Promise<Result>,
   ): Promise<Result> {
-    const remainingLimits = limitsLeft(this.#calls.context.platform.stack, limits);
+    const remainingLimits = trackRemainingLimits(this.#calls.context.platform.stack, limits);
     const distinctTtlsMs = [...new Set(ttlsMs)];
     for (let attempt = 1; ; attempt++) {
       const windowIds = distinctTtlsMs.map((ttlMs) => this.#windowFor(ttlMs));
-      const isLast = attempt === ATTEMPTS_MAX;
+      const isLastAttempt = attempt === WRITE_ATTEMPTS_MAX;
       const leases = await Promise.all(
         windowIds.map((windowId) =>
-          isLast
+          isLastAttempt
             ? this.#grant(windowId.ttlMs, remainingLimits())
             : this.#leaseFor(windowId, remainingLimits),
         ),
@@ -115,7 +115,7 @@ export class TtlLeases {
       try {
         return await write(leaseOf, remainingLimits());
       } catch (error) {
-        if (isLast || leases.length === 0 || !isLeaseRefused(error)) throw error;
+        if (isLastAttempt || leases.length === 0 || !isLeaseRefused(error)) throw error;
         for (const [at, { name }] of windowIds.entries()) {
           if (this.#windows.get(name)?.sharedLeaseId === leases[at]) this.#windows.delete(name);
         }
@@ -128,7 +128,7 @@ export class TtlLeases {
    * two, and windows end at multiples of their width, so keys with different TTLs can share one.
    */
   #windowFor(ttlMs: number): WindowId {
-    const doublings = Math.floor(Math.log2((ttlMs * WINDOW_FRACTION) / WINDOW_MIN_MS));
+    const doublings = Math.floor(Math.log2((ttlMs * WINDOW_FRACTION_OF_TTL) / WINDOW_MIN_MS));
     const widthMs = WINDOW_MIN_MS * 2 ** Math.max(0, doublings);
     const endMs = Math.ceil((this.#nowMs() + ttlMs) / widthMs) * widthMs;
     return { ttlMs, name: `${widthMs} ${endMs}`, endMs };
@@ -140,8 +140,12 @@ export class TtlLeases {
     const window = this.#windows.get(name);
     // Start a new window after the machine was suspended: the local clock stood still, but the
     // cluster's did not.
-    if (window === undefined || uptimeOffsetMs - window.clockGapMs >= SUSPENSION_MIN_MS) {
-      this.#addWindow(name, { clockGapMs: uptimeOffsetMs, sharedGrant: null, sharedLeaseId: null });
+    if (window === undefined || uptimeOffsetMs - window.uptimeOffsetMs >= SUSPENSION_MIN_MS) {
+      this.#addWindow(name, {
+        uptimeOffsetMs: uptimeOffsetMs,
+        sharedGrant: null,
+        sharedLeaseId: null,
+      });
       // The first key gets a lease of its own, so it expires exactly on time if it stays alone in
       // its window.
       return await this.#grant(ttlMs, remainingLimits());
@@ -162,7 +166,7 @@ export class TtlLeases {
     return window.sharedLeaseId;
   }
 
-  #addWindow(name: string, window: Window): void {
+  #addWindow(name: string, window: ExpiryWindow): void {
     this.#windows.set(name, window);
     if (this.#windows.size <= WINDOWS_MAX) return;
     const [oldest = name] = this.#windows.keys();

@@ -3,7 +3,7 @@ import { type ClientReply, type KeyRange, REQUEST_ERRORS } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "../connection/attempt-log.ts";
 import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
-import { retryAfterDenial, DENIED_MAX_MS } from "../connection/denial-pause.ts";
+import { retryAfterDenial, ACCESS_DENIED_RETRY_MAX_MS } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
 import { AnswerError, describeAttempt, RequestError } from "../runtime/request-error.ts";
@@ -15,22 +15,28 @@ import type { Watch, WatchChange, WatchOptions } from "./watch-options.ts";
 import { type ServedWatch, WatchedNodes } from "./watched-nodes.ts";
 import { WATCH_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
+import {
+  CANCELLATION_OPTION_NAMES,
+  listenerOption,
+  PassedOptions,
+} from "../arguments/options-argument.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /** Limits on unread changes, per watch and per client. */
-const UNREAD_MAX_BYTES: number = 1024 * 1024;
-const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
+const WATCH_UNREAD_MAX_BYTES: number = 1024 * 1024;
+const CLIENT_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 
 /** After a node stops serving a watch, the watch avoids that node for this long. */
-const AVOID_MS = 1000;
+const AVOID_FAILED_NODE_MS = 1000;
 
-const WATCH_OPTIONS = [...LIMIT_OPTIONS, "startRevision", "prevKv", "noPut", "noDelete"].concat(
-  "progressNotify",
-  "onConnect",
-  "onDisconnect",
-);
+const WATCH_OPTIONS = [
+  ...CANCELLATION_OPTION_NAMES,
+  "startRevision",
+  "prevKv",
+  "noPut",
+  "noDelete",
+].concat("progressNotify", "onConnect", "onDisconnect");
 
 /** State shared by all watches of a client. */
 export interface SharedWatchState {
@@ -77,7 +83,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   /** Cancels the search for a node, or the backoff before it. */
   #stopSearching: (() => void) | null = null;
   /** Fires when the watch has been without a node for too long. */
-  #deadline: StackTimer | null = null;
+  #findNodeDeadline: StackTimer | null = null;
   #failedEndpoint: string | null = null;
   /**
    * The latest authentication or permission error, and the time of the first one. Reset when a node
@@ -108,13 +114,13 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     calls.add(this);
     calls.context.members.start();
     addAbortListener(options.signal, this.#onAbort);
-    const unreportedError = calls.takeUnreported();
+    const unreportedError = calls.takeUnreportedHistoryError();
     if (unreportedError !== null) this.end(unreportedError);
     else if (options.signal?.aborted === true) this.#onAbort();
     else this.#findNode();
   }
 
-  get firstKey(): Uint8Array {
+  get startKey(): Uint8Array {
     return this.#options.key;
   }
 
@@ -191,29 +197,31 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#startDeadline();
     // After a failure, choose a node that has a leader: a node without one may be partitioned or
     // removed.
-    const watched = this.#shared.nodes;
-    const preferred = this.#options.prefersLeader ? nodes.leader : watched.findNodeWatching(this);
-    const connected =
+    const watchedNodes = this.#shared.nodes;
+    const preferred = this.#options.prefersLeader
+      ? nodes.leader
+      : watchedNodes.findNodeWatching(this);
+    const connectedEndpoint =
       this.#failedEndpoint === null
-        ? (preferred ?? nodes.anyConnected(watched.laggingEndpoint))
+        ? (preferred ?? nodes.nextConnectedEndpoint(watchedNodes.laggingEndpoint))
         : null;
-    if (connected !== null) {
-      this.#open(connected);
+    if (connectedEndpoint !== null) {
+      this.#openStream(connectedEndpoint);
       return;
     }
-    const find = (avoid: string | null): (() => void) =>
+    const startSearch = (endpointToAvoid: string | null): (() => void) =>
       search.wait({
         need: "led",
-        avoid,
-        onFound: (endpoint) => this.#open(endpoint),
+        endpointToAvoid,
+        onFound: (endpoint) => this.#openStream(endpoint),
         onDenied: (error) => this.#onDenied(error),
       });
-    let stopSearch = find(this.#failedEndpoint);
+    let stopSearch = startSearch(this.#failedEndpoint);
     // Stop avoiding the failed node after a while. It may have restarted, and may be the only
     // reachable node that has a leader.
-    const avoidTimer = platform.stack.after(AVOID_MS, () => {
+    const avoidTimer = platform.stack.after(AVOID_FAILED_NODE_MS, () => {
       const stopPreviousSearch = stopSearch;
-      stopSearch = find(null);
+      stopSearch = startSearch(null);
       stopPreviousSearch();
     });
     this.#stopSearching = () => {
@@ -222,7 +230,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     };
   }
 
-  #open(endpoint: string): void {
+  #openStream(endpoint: string): void {
     const { key, rangeEnd, prevKv, noPut, noDelete, progressNotify } = this.#options;
     const startRevision = this.#collector.nextRevision;
     const minRevision = this.#calls.revision;
@@ -245,7 +253,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
       case "WatchCreated":
         this.#onCreated(reply.startRevision);
         this.#options.onConnect(reply.revision);
-        this.#calls.saw(reply.revision);
+        this.#calls.noteRevision(reply.revision);
         if (this.#options.progressNotify) this.#shared.nodes.probeIfDue(this.#endpoint, this);
         break;
       case "WatchEvents":
@@ -258,7 +266,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
           break;
         }
         this.#collector.add(reply);
-        this.#calls.saw(reply.revision);
+        this.#calls.noteRevision(reply.revision);
         this.#updateUnreadBytes();
         break;
       case "ErrorReply":
@@ -330,7 +338,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     const pause = platform.stack.after(pauseMs, () => {
       this.#startDeadline();
       if (nextEndpoint === null) this.#findNode();
-      else this.#open(nextEndpoint);
+      else this.#openStream(nextEndpoint);
     });
     this.#stopSearching = () => pause.cancel();
   }
@@ -351,13 +359,13 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
 
   #startDeadline(): void {
     const { stack } = this.#calls.context.platform;
-    this.#deadline ??= atDeadline(stack, this.#options.timeoutMs, () => this.#timeOut());
+    this.#findNodeDeadline ??= atDeadline(stack, this.#options.timeoutMs, () => this.#timeOut());
   }
 
   /** Cancels the deadline for finding a node, because one was found or the watch has ended. */
   #cancelDeadline(): void {
-    this.#deadline?.cancel();
-    this.#deadline = null;
+    this.#findNodeDeadline?.cancel();
+    this.#findNodeDeadline = null;
   }
 
   #timeOut(): void {
@@ -374,8 +382,8 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
    */
   #hasCapacity(): boolean {
     if (this.#queue.hasWaitingReader) return true;
-    const isWatchFull = this.#unreadBytes >= UNREAD_MAX_BYTES;
-    return !isWatchFull && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES;
+    const isWatchFull = this.#unreadBytes >= WATCH_UNREAD_MAX_BYTES;
+    return !isWatchFull && this.#shared.unreadBytes < CLIENT_UNREAD_MAX_BYTES;
   }
 
   /** Whether the program has read enough for the stream to be reopened. */
@@ -383,8 +391,8 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     if (this.#hasEnded) return false;
     if (this.#queue.isEmpty) return true;
     if (this.#wasClosedMidRevision) return false;
-    const isWatchBelowHalf = this.#unreadBytes < UNREAD_MAX_BYTES / 2;
-    return isWatchBelowHalf && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES / 2;
+    const isWatchBelowHalf = this.#unreadBytes < WATCH_UNREAD_MAX_BYTES / 2;
+    return isWatchBelowHalf && this.#shared.unreadBytes < CLIENT_UNREAD_MAX_BYTES / 2;
   }
 
   #updateUnreadBytes(): void {
@@ -430,8 +438,8 @@ export class Watches {
       prefersLeader: preferredNode === "leader",
       endsOnPermissionDenied: preferredNode === "leader",
       ...passed.limits(Infinity),
-      deniedRetryTimeoutMs: passed.limits(DENIED_MAX_MS).timeoutMs,
-      startRevision: passed.count("startRevision", 0) ?? 0,
+      deniedRetryTimeoutMs: passed.limits(ACCESS_DENIED_RETRY_MAX_MS).timeoutMs,
+      startRevision: passed.integer("startRevision", 0) ?? 0,
       prevKv: passed.flag("prevKv", false),
       noPut: passed.flag("noPut", false),
       noDelete: passed.flag("noDelete", false),

@@ -45,7 +45,7 @@ const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key" | "minRevis
 /** A watch that a node is serving. */
 export interface ServedWatch {
   /** The start of its range: a key that the client is permitted to read. */
-  readonly firstKey: Uint8Array;
+  readonly startKey: Uint8Array;
   /**
    * Moves the watch off a node that lags behind the cluster. `betterEndpoint` is a node that does
    * not lag, if any is known.
@@ -60,7 +60,7 @@ export interface ServedWatch {
 interface WatchedNode {
   readonly watches: Set<ServedWatch>;
   /** The number of watches that start at each key. */
-  readonly watchCountByFirstKey: Map<string, number>;
+  readonly watchCountByStartKey: Map<string, number>;
   /** Consecutive intervals with neither events nor a reply to a probe. */
   silentIntervals: number;
   /** For how many more intervals this node's revision is compared with those of the other nodes. */
@@ -108,11 +108,11 @@ export class WatchedNodes {
    * A responsive node that already serves a watch with the same start key, if any. Such a node
    * sends the events for both watches in one message, which the client decodes once.
    */
-  findNodeWatching({ firstKey }: ServedWatch): string | null {
-    const key = toLatin1(firstKey);
-    for (const [endpoint, { watchCountByFirstKey, silentIntervals }] of this.#nodes) {
+  findNodeWatching({ startKey }: ServedWatch): string | null {
+    const key = toLatin1(startKey);
+    for (const [endpoint, { watchCountByStartKey, silentIntervals }] of this.#nodes) {
       if (
-        watchCountByFirstKey.has(key) &&
+        watchCountByStartKey.has(key) &&
         silentIntervals === 0 &&
         endpoint !== this.laggingEndpoint
       ) {
@@ -125,7 +125,7 @@ export class WatchedNodes {
   add(endpoint: string, watch: ServedWatch): void {
     const node = this.#nodes.get(endpoint) ?? {
       watches: new Set(),
-      watchCountByFirstKey: new Map(),
+      watchCountByStartKey: new Map(),
       silentIntervals: 0,
       comparisonRoundsLeft: 0,
       statusRequest: null,
@@ -133,7 +133,7 @@ export class WatchedNodes {
       lastProbeError: null,
     };
     node.watches.add(watch);
-    countFirstKey(node, watch, 1);
+    adjustWatchCount(node, watch, 1);
     this.#nodes.set(endpoint, node);
     this.#timer ??= this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#checkAll());
   }
@@ -141,7 +141,7 @@ export class WatchedNodes {
   remove(endpoint: string, watch: ServedWatch): void {
     const node = this.#nodes.get(endpoint);
     if (node?.watches.delete(watch) !== true) return;
-    countFirstKey(node, watch, -1);
+    adjustWatchCount(node, watch, -1);
     if (node.watches.size > 0) return;
     node.statusRequest?.abandon();
     this.#probes.cancel(endpoint);
@@ -163,9 +163,9 @@ export class WatchedNodes {
    * of keys through a watch. A mirror learns from probe replies that it is up to date, and should
    * not have to wait for the next periodic probe after it reconnects.
    */
-  probeIfDue(endpoint: string, { firstKey }: ServedWatch): void {
+  probeIfDue(endpoint: string, { startKey }: ServedWatch): void {
     if (this.#probes.hasReplied(endpoint, PROBE_INTERVAL_MS)) return;
-    this.#probes.send(endpoint, firstKey);
+    this.#probes.send(endpoint, startKey);
   }
 
   #checkAll(): void {
@@ -184,8 +184,9 @@ export class WatchedNodes {
       : COMPARISON_ROUNDS;
     if (node.silentIntervals >= SILENT_INTERVALS_MAX) {
       const betterEndpoint = this.#probes.findMostAdvancedOtherNode(endpoint, 0)?.endpoint ?? null;
-      const areAllSlow = betterEndpoint === null && hasLeader && this.#reachesOtherNode(endpoint);
-      if (!areAllSlow) {
+      const isWholeClusterSlow =
+        betterEndpoint === null && hasLeader && this.#isConnectedToOtherNode(endpoint);
+      if (!isWholeClusterSlow) {
         const message = `it has not caught up with the cluster for ${SILENT_INTERVALS_MAX * PROBE_INTERVAL_MS} ms`;
         this.#moveWatches(endpoint, node, message, betterEndpoint);
         return;
@@ -196,7 +197,7 @@ export class WatchedNodes {
 
   #probe(endpoint: string, node: WatchedNode): void {
     const [watch] = node.watches;
-    const key = watch?.firstKey ?? Uint8Array.of(0);
+    const key = watch?.startKey ?? Uint8Array.of(0);
     const targets = node.comparisonRoundsLeft > 0 ? this.#context.nodes.endpoints : [endpoint];
     for (const target of targets) this.#probes.send(target, key);
     if (node.comparisonRoundsLeft > 0) node.statusRequest ??= this.#checkLag(endpoint, node);
@@ -227,7 +228,7 @@ export class WatchedNodes {
       });
   }
 
-  #reachesOtherNode(endpoint: string): boolean {
+  #isConnectedToOtherNode(endpoint: string): boolean {
     const { nodes } = this.#context;
     const nodeId = nodes.nodeIdAt(endpoint);
     return nodes.endpoints.some((other) => {
@@ -250,15 +251,15 @@ export class WatchedNodes {
   }
 }
 
-function countFirstKey(
-  { watchCountByFirstKey }: WatchedNode,
-  { firstKey }: ServedWatch,
-  step: 1 | -1,
+function adjustWatchCount(
+  { watchCountByStartKey }: WatchedNode,
+  { startKey }: ServedWatch,
+  delta: 1 | -1,
 ): void {
-  const key = toLatin1(firstKey);
-  const count = (watchCountByFirstKey.get(key) ?? 0) + step;
-  if (count === 0) watchCountByFirstKey.delete(key);
-  else watchCountByFirstKey.set(key, count);
+  const key = toLatin1(startKey);
+  const count = (watchCountByStartKey.get(key) ?? 0) + delta;
+  if (count === 0) watchCountByStartKey.delete(key);
+  else watchCountByStartKey.set(key, count);
 }
 
 interface ProbeReply {

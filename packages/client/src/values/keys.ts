@@ -1,6 +1,6 @@
 import { keyAfterPrefix, type KeyRange, withLegalBounds } from "@quorate/wire";
 import { boundArgument, type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
-import { BOUND_RULES } from "../arguments/foreign-options.ts";
+import { RANGE_BOUND_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PASS_AS_OPTION, rejectMisplaced } from "../arguments/misplaced-options.ts";
 import { type Fields, enforceOptionRules } from "../arguments/option-rules.ts";
@@ -25,12 +25,13 @@ const SINGLE_KEY_END: Uint8Array = new Uint8Array(0);
 /** In etcd's convention, a range is empty if its end is not greater than its start. */
 const EMPTY_RANGE: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Array([1]) };
 
-const EXPECTED = "a key, { prefix }, or { from, to }";
+const EXPECTED_KEYS_TEXT = "a key, { prefix }, or { from, to }";
 
-const SELECTORS = ["prefix", "from", "to"];
-const SELECTOR_ADVICE = "select the keys with { prefix } or { from, to } as the first argument";
+const SELECTION_FIELDS = ["prefix", "from", "to"];
+const MISPLACED_SELECTION_ADVICE =
+  "select the keys with { prefix } or { from, to } as the first argument";
 /** Call options that would be silently ignored if they were put into the key selection by mistake. */
-const OPTIONS = [
+const CALL_OPTION_NAMES = [
   ["limit", "revision", "keysOnly", "countOnly", "order", "sortBy", "consistency"],
   ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"],
   ["startRevision", "prevKv", "noPut", "noDelete", "timeoutMs", "signal", "rev", "dryRun"],
@@ -43,22 +44,22 @@ const OPTIONS = [
  */
 export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   rejectMisplacedFields(keys, options);
-  if (!isSelection(keys)) return { key: keyArgument(keys), rangeEnd: SINGLE_KEY_END };
+  if (!isSelectionObject(keys)) return { key: keyArgument(keys), rangeEnd: SINGLE_KEY_END };
   const { prefix, from, to } = keys;
   const hasBounds = (from ?? null) !== null || (to ?? null) !== null;
   if ((prefix ?? null) !== null) {
-    if (hasBounds) throw invalidArgument("keys", keys, `${EXPECTED}, not both`);
+    if (hasBounds) throw invalidArgument("keys", keys, `${EXPECTED_KEYS_TEXT}, not both`);
     return withLegalBounds(prefixRange(boundArgument("prefix", prefix)));
   }
   // An empty object is more likely a mistake than a request for every key.
-  if (!hasBounds) throw invalidArgument("keys", keys, EXPECTED);
-  enforceOptionRules("keys", keys, SELECTORS, BOUND_RULES);
-  const first = boundArgument("from", from ?? "");
-  const key = first.byteLength === 0 ? FIRST_KEY : first;
+  if (!hasBounds) throw invalidArgument("keys", keys, EXPECTED_KEYS_TEXT);
+  enforceOptionRules("keys", keys, SELECTION_FIELDS, RANGE_BOUND_RULES);
+  const fromBytes = boundArgument("from", from ?? "");
+  const key = fromBytes.byteLength === 0 ? FIRST_KEY : fromBytes;
   if ((to ?? null) === null) return withLegalBounds({ key, rangeEnd: FIRST_KEY });
-  const end = boundArgument("to", to);
+  const toBytes = boundArgument("to", to);
   // An empty `to` would select only the key `from`, so let `keyArgument` reject it.
-  const rangeEnd = end.byteLength > 0 ? end : keyArgument(end);
+  const rangeEnd = toBytes.byteLength > 0 ? toBytes : keyArgument(toBytes);
   return Buffer.compare(key, rangeEnd) < 0 ? withLegalBounds({ key, rangeEnd }) : EMPTY_RANGE;
 }
 
@@ -67,28 +68,34 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
  * recommends `rangeMethod`.
  */
 export function oneKeyArgument(key: unknown, rangeMethod: string): Uint8Array {
-  if (!isSelection(key) || !SELECTORS.some((name) => name in key)) return keyArgument(key);
+  if (!isSelectionObject(key) || !SELECTION_FIELDS.some((name) => name in key)) {
+    return keyArgument(key);
+  }
   throw invalidArgument("key", key, `one key (for several, call ${rangeMethod})`);
 }
 
 function rejectMisplacedFields(keys: unknown, options: unknown): void {
-  if (isSelection(keys)) {
-    rejectMisplaced("keys", keys, { names: OPTIONS, other: options, advice: PASS_AS_OPTION });
+  if (isSelectionObject(keys)) {
+    rejectMisplaced("keys", keys, {
+      names: CALL_OPTION_NAMES,
+      other: options,
+      advice: PASS_AS_OPTION,
+    });
   }
   if (options === undefined) return;
-  const names = isUnderPrefix(keys, options) ? ["from", "to"] : SELECTORS;
-  rejectMisplaced("options", options, { names, other: keys, advice: SELECTOR_ADVICE });
+  const names = isPrefixOptionRedundant(keys, options) ? ["from", "to"] : SELECTION_FIELDS;
+  rejectMisplaced("options", options, { names, other: keys, advice: MISPLACED_SELECTION_ADVICE });
 }
 
 /**
  * Whether a `prefix` in the options is redundant, and so harmless, because the selected keys
  * already start with it. For example, a program may call `list({ prefix: config.prefix }, config)`.
  */
-function isUnderPrefix(keys: unknown, options: unknown): boolean {
+function isPrefixOptionRedundant(keys: unknown, options: unknown): boolean {
   const { prefix } = Object(options) as Fields;
-  if (prefix === true) return isSelection(keys);
-  const first = isSelection(keys) ? (keys.prefix ?? keys.from) : keys;
-  return typeof first === "string" && typeof prefix === "string" && first.startsWith(prefix);
+  if (prefix === true) return isSelectionObject(keys);
+  const startKey = isSelectionObject(keys) ? (keys.prefix ?? keys.from) : keys;
+  return typeof startKey === "string" && typeof prefix === "string" && startKey.startsWith(prefix);
 }
 
 /** The inverse of {@link keysArgument}. */
@@ -107,7 +114,9 @@ function prefixRange(prefix: Uint8Array): KeyRange {
   return { key: prefix, rangeEnd: keyAfterPrefix(prefix) ?? FIRST_KEY };
 }
 
-function isSelection(keys: unknown): keys is Readonly<Record<"prefix" | "from" | "to", unknown>> {
+function isSelectionObject(
+  keys: unknown,
+): keys is Readonly<Record<"prefix" | "from" | "to", unknown>> {
   if (typeof keys !== "object" || keys === null || ArrayBuffer.isView(keys)) return false;
   return "prefix" in keys || "from" in keys || "to" in keys || isPlainObject(keys);
 }

@@ -30,8 +30,8 @@ const CHEAP_COPY_MAX_BYTES = 64;
  * Shared by all records of one watch: whether the application has read the `value` property of any
  * of them.
  */
-export interface ValueAccess {
-  hasReadRawBytes: boolean;
+export interface ValueReadTracker {
+  hasReadValue: boolean;
 }
 
 /**
@@ -50,7 +50,7 @@ class CopiedRecord implements StoredRecord {
   /** The value's bytes, shared with other records. Null once reading `value` has copied them. */
   #sharedValue: Uint8Array | null = null;
   #copiedValue: Uint8Array | null = null;
-  readonly #valueAccess: ValueAccess | null;
+  readonly #readTracker: ValueReadTracker | null;
 
   /**
    * Defines `value` as a getter that copies the shared bytes on first use. It is an own, enumerable
@@ -60,7 +60,7 @@ class CopiedRecord implements StoredRecord {
     enumerable: true,
     configurable: true,
     get(this: CopiedRecord) {
-      if (this.#valueAccess !== null) this.#valueAccess.hasReadRawBytes = true;
+      if (this.#readTracker !== null) this.#readTracker.hasReadValue = true;
       if (this.#sharedValue !== null) this.#copiedValue = new Uint8Array(this.#sharedValue);
       this.#sharedValue = null;
       return this.#copiedValue;
@@ -71,11 +71,11 @@ class CopiedRecord implements StoredRecord {
     },
   };
 
-  /** If `valueAccess` is not null, the value is copied only when it is first read. */
-  constructor(record: KeyRecord, valueAccess: ValueAccess | null) {
-    this.#valueAccess = valueAccess;
+  /** If `readTracker` is not null, the value is copied only when it is first read. */
+  constructor(record: KeyRecord, readTracker: ValueReadTracker | null) {
+    this.#readTracker = readTracker;
     this.key = new Uint8Array(record.key);
-    if (valueAccess !== null) {
+    if (readTracker !== null) {
       this.#sharedValue = record.value;
       Object.defineProperty(this, "value", CopiedRecord.#COPY_ON_ACCESS);
     } else {
@@ -104,9 +104,11 @@ class CopiedRecord implements StoredRecord {
 
 makePrintable(CopiedRecord.prototype);
 
-const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): PropertyDescriptor => ({
-  value: CopiedRecord.prototype[name],
-})) as [PropertyDescriptor, PropertyDescriptor];
+const [TEXT_METHOD_DESCRIPTOR, JSON_METHOD_DESCRIPTOR] = (["text", "json"] as const).map(
+  (name): PropertyDescriptor => ({
+    value: CopiedRecord.prototype[name],
+  }),
+) as [PropertyDescriptor, PropertyDescriptor];
 
 /** Wraps a record for the application. */
 export function storedRecord(record: KeyRecord): StoredRecord {
@@ -119,9 +121,9 @@ export function storedRecord(record: KeyRecord): StoredRecord {
  * program has read one `value`, later records are copied eagerly, because it will probably read
  * those too.
  */
-export function lazilyCopiedRecord(record: KeyRecord, valueAccess: ValueAccess): StoredRecord {
-  const isDeferred = !valueAccess.hasReadRawBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
-  return new CopiedRecord(record, isDeferred ? valueAccess : null);
+export function lazilyCopiedRecord(record: KeyRecord, readTracker: ValueReadTracker): StoredRecord {
+  const isDeferred = !readTracker.hasReadValue && record.value.length > CHEAP_COPY_MAX_BYTES;
+  return new CopiedRecord(record, isDeferred ? readTracker : null);
 }
 
 /**
@@ -132,8 +134,8 @@ export function storedValue(found: KeyValue): StoredValue {
   const { createRevision, modRevision, version } = found;
   const copy = { value: new Uint8Array(found.value), createRevision, modRevision, version };
   // Separate `defineProperty` calls take half the time of one `defineProperties`.
-  Object.defineProperty(copy, "text", TEXT_READER);
-  Object.defineProperty(copy, "json", JSON_READER);
+  Object.defineProperty(copy, "text", TEXT_METHOD_DESCRIPTOR);
+  Object.defineProperty(copy, "json", JSON_METHOD_DESCRIPTOR);
   return makePrintable(copy) as unknown as StoredValue;
 }
 

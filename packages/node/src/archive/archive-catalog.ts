@@ -61,8 +61,8 @@ export async function findLineages(
   const entries = [];
   for await (const entry of source.list(folder)) entries.push(entry);
   const hasHead = entries.some(({ name, isFolder }) => name === "head" && !isFolder);
-  const hasParts = entries.some(({ name }) => name === "full" || name === "log");
-  const lineage = hasHead || hasParts ? await readLineage(source, folder, hasHead) : null;
+  const hasDataFolders = entries.some(({ name }) => name === "full" || name === "log");
+  const lineage = hasHead || hasDataFolders ? await readLineage(source, folder, hasHead) : null;
   if (lineage !== null) return [lineage];
   const lineages: Lineage[] = [];
   for (const { name, isFolder } of depth === 0 ? [] : entries) {
@@ -96,8 +96,8 @@ export function successorsOf(lineage: Lineage, allLineages: readonly Lineage[]):
 
 export function maxPoint(points: readonly ArchivePoint[]): ArchivePoint {
   return {
-    revision: points.reduce((most, { revision }) => Math.max(most, revision), 0),
-    timeMs: points.reduce((most, { timeMs }) => Math.max(most, timeMs), 0),
+    revision: points.reduce((max, { revision }) => Math.max(max, revision), 0),
+    timeMs: points.reduce((max, { timeMs }) => Math.max(max, timeMs), 0),
   };
 }
 

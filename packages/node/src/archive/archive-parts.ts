@@ -27,8 +27,8 @@ import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { damagedError, toProblem } from "./archive-catalog.ts";
 
 /** Read-ahead limits. Most segments are tiny, and each costs a round trip to the archive's storage. */
-const AHEAD_SEGMENTS = 32;
-const AHEAD_BYTES = 16 * 1024 * 1024;
+const READ_AHEAD_MAX_SEGMENTS = 32;
+const READ_AHEAD_MAX_BYTES = 16 * 1024 * 1024;
 
 export async function readFullBackup(
   source: ArchiveSource,
@@ -48,7 +48,7 @@ export async function readFullBackup(
     if (header.origin !== parseLineageName(lineage.name).origin) {
       throw damagedError(`it belongs to the lineage ${header.origin}`);
     }
-    checkName(fullBackup, header);
+    checkPositionMatchesName(fullBackup, header);
     finishBackupContent(restorer, header);
     return header;
   } catch (error) {
@@ -90,7 +90,7 @@ export async function* readLog(
   const lastMissingIndex =
     segmentAfterGap === null ? ("what" in head ? 0 : head.index) : segmentAfterGap.firstIndex - 1;
   if (lastMissingIndex <= reachedIndex) return;
-  const next =
+  const nextSegment =
     segmentAfterGap === null
       ? null
       : await checkSegment(
@@ -103,7 +103,8 @@ export async function* readLog(
   // is no such segment. Its `previousIndex` is the last index that had been archived before it was
   // written. Missing entries up to that index were archived and then lost. Later ones were never
   // archived.
-  const nextHeader = next === null ? head : "what" in next ? next : next.header;
+  const nextHeader =
+    nextSegment === null ? head : "what" in nextSegment ? nextSegment : nextSegment.header;
   const lastLostIndex =
     "what" in nextHeader ? lastMissingIndex : Math.min(lastMissingIndex, nextHeader.previousIndex);
   const isGap = lastLostIndex <= reachedIndex;
@@ -154,17 +155,20 @@ async function* listLog(
   { folder }: Lineage,
   index: LogIndex,
 ): AsyncGenerator<ListedSegment> {
-  const groups = await listGroups(source, folder);
+  const groupStartIndexes = await listGroups(source, folder);
   // Segments are stored in groups, each named after its first log index. Start two groups before
   // the one that should contain the next entry, because groups can overlap. That happens when an
   // archiver stalls, another takes over, and the first then starts a group at an index that is
   // already archived.
-  const first = Math.max(0, groups.findLastIndex((group) => group <= index + 1) - 2);
+  const skippedGroupCount = Math.max(
+    0,
+    groupStartIndexes.findLastIndex((groupStartIndex) => groupStartIndex <= index + 1) - 2,
+  );
   let reachedIndex = index;
   let segmentAfterGap: ListedSegment | null = null;
-  for (const group of groups.slice(first)) {
-    if (segmentAfterGap !== null && group > segmentAfterGap.firstIndex) break;
-    for (const segment of await listSegments(source, folder, group)) {
+  for (const groupStartIndex of groupStartIndexes.slice(skippedGroupCount)) {
+    if (segmentAfterGap !== null && groupStartIndex > segmentAfterGap.firstIndex) break;
+    for (const segment of await listSegments(source, folder, groupStartIndex)) {
       if (segment.index <= reachedIndex) continue;
       if (segment.firstIndex > reachedIndex + 1) {
         if (segment.firstIndex < (segmentAfterGap?.firstIndex ?? Infinity)) {
@@ -188,13 +192,13 @@ async function* readAhead(
 ): AsyncGenerator<[ListedSegment, Promise<Uint8Array | null>]> {
   const queue: [ListedSegment, Promise<Uint8Array | null>][] = [];
   const isFull = (): boolean =>
-    queue.length >= AHEAD_SEGMENTS ||
-    queue.reduce((sum, [{ sizeBytes }]) => sum + sizeBytes, 0) >= AHEAD_BYTES;
+    queue.length >= READ_AHEAD_MAX_SEGMENTS ||
+    queue.reduce((sum, [{ sizeBytes }]) => sum + sizeBytes, 0) >= READ_AHEAD_MAX_BYTES;
   for await (const segment of segments) {
-    const reading = source.get(segment.name);
+    const pendingBytes = source.get(segment.name);
     // Avoid an unhandled rejection. A failed read matters only if the replay reaches this segment.
-    reading.catch(() => undefined);
-    queue.push([segment, reading]);
+    pendingBytes.catch(() => undefined);
+    queue.push([segment, pendingBytes]);
     while (isFull()) yield* queue.splice(0, 1);
   }
   yield* queue;
@@ -209,17 +213,17 @@ async function* readAhead(
 async function checkSegment(
   lineage: Lineage,
   listed: ListedSegment,
-  reading: Promise<Uint8Array | null>,
+  pendingBytes: Promise<Uint8Array | null>,
   reachedIndex: LogIndex,
 ): Promise<(Segment & { readonly name: string }) | ArchiveProblem> {
   try {
-    const bytes = await reading;
+    const bytes = await pendingBytes;
     if (bytes === null) throw damagedError("it is missing");
     const { header, entries } = decodeSegment(bytes);
     if (header.history !== lineage.name) {
       throw damagedError(`it belongs to the lineage ${header.history}`);
     }
-    checkName(listed, header);
+    checkPositionMatchesName(listed, header);
     if (entries[0]?.index !== listed.firstIndex) {
       throw damagedError("it has other entries than its name says");
     }
@@ -229,7 +233,7 @@ async function checkSegment(
   }
 }
 
-function checkName(
+function checkPositionMatchesName(
   positionInName: ArchivePosition,
   { index, revision, timeMs }: ArchivePosition,
 ): void {

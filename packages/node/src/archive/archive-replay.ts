@@ -8,7 +8,7 @@ import type {
 } from "@quorate/wire/backup";
 import { ApplicationError } from "../kv/application-error.ts";
 import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
-import { formatOf, hasFeature, NEWEST_LEVEL } from "../kv/primitives/features.ts";
+import { formatNumberOfLevel, hasFeature, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
@@ -31,18 +31,18 @@ export class ArchiveReplay {
   isApproximate: boolean;
   /**
    * False once an entry has failed to apply. The store's state then no longer matches
-   * {@link reached}.
+   * {@link lastGoodPosition}.
    */
   isStateValid = true;
   readonly store: KvStateMachine;
   /** When the keys in the full backup last changed. This replay cannot restore an earlier time. */
-  readonly earliestMs: number;
+  readonly earliestRestorableMs: number;
   /**
    * An estimate of when the full backup was taken. It is adjusted to lie between the last change in
    * the backup and the first command after it.
    */
-  startMs: number;
-  /** The timestamp of the last applied command, or `earliestMs` before the first. */
+  backupTimeMs: number;
+  /** The timestamp of the last applied command, or `earliestRestorableMs` before the first. */
   lastCommandTimeMs: number;
   readonly #source: ArchiveSource;
   readonly #lineage: Lineage;
@@ -60,9 +60,9 @@ export class ArchiveReplay {
    * `maintain` command. A later `maintain` command carries the leader's hash, so that the two
    * hashes can be compared.
    */
-  #hashedPosition: ArchivePosition;
+  #lastHashedPosition: ArchivePosition;
   /** The latest position at which the replayed state's hash matched the leader's. */
-  #confirmedPosition: ArchivePosition;
+  #lastHashMatchPosition: ArchivePosition;
   #hasDiverged = false;
 
   static async load(
@@ -71,37 +71,47 @@ export class ArchiveReplay {
     fullBackup: ArchivePart,
   ): Promise<ArchiveReplay | ArchiveProblem> {
     const store = new KvStateMachine();
-    const base = await readFullBackup(source, lineage, fullBackup, store.restore() as KvRestorer);
-    return "what" in base ? base : new ArchiveReplay(source, lineage, store, base);
+    const backupHeader = await readFullBackup(
+      source,
+      lineage,
+      fullBackup,
+      store.restore() as KvRestorer,
+    );
+    return "what" in backupHeader
+      ? backupHeader
+      : new ArchiveReplay(source, lineage, store, backupHeader);
   }
 
   private constructor(
     source: ArchiveSource,
     lineage: Lineage,
     store: KvStateMachine,
-    base: BackupHeader,
+    backupHeader: BackupHeader,
   ) {
     this.#source = source;
     this.#lineage = lineage;
     this.store = store;
-    this.#backupHeader = base;
+    this.#backupHeader = backupHeader;
     const changedMs = revisionTimeMs(store);
     const { head } = lineage;
     this.isApproximate = changedMs === null;
-    this.earliestMs = changedMs ?? base.timeMs;
-    this.lastCommandTimeMs = this.earliestMs;
-    this.startMs = base.timeMs;
+    this.earliestRestorableMs = changedMs ?? backupHeader.timeMs;
+    this.lastCommandTimeMs = this.earliestRestorableMs;
+    this.backupTimeMs = backupHeader.timeMs;
     this.#capBackupTime("what" in head ? Infinity : head.timeMs);
-    this.#lastApplied = { ...base, timeMs: Math.max(base.timeMs, this.earliestMs) };
-    this.#accessKnownUntilMs = base.timeMs;
-    this.#hashedPosition = this.reached;
-    this.#confirmedPosition = this.reached;
+    this.#lastApplied = {
+      ...backupHeader,
+      timeMs: Math.max(backupHeader.timeMs, this.earliestRestorableMs),
+    };
+    this.#accessKnownUntilMs = backupHeader.timeMs;
+    this.#lastHashedPosition = this.lastGoodPosition;
+    this.#lastHashMatchPosition = this.lastGoodPosition;
   }
 
   /** The newest position at which the replayed state is known to be correct. */
-  get reached(): ArchivePosition {
-    if (this.#hasDiverged) return this.#confirmedPosition;
-    const timeMs = Math.max(this.startMs, this.#maxChangeTimeMs, this.lastCommandTimeMs);
+  get lastGoodPosition(): ArchivePosition {
+    if (this.#hasDiverged) return this.#lastHashMatchPosition;
+    const timeMs = Math.max(this.backupTimeMs, this.#maxChangeTimeMs, this.lastCommandTimeMs);
     return { index: this.#lastApplied.index, revision: this.store.revision, timeMs };
   }
 
@@ -138,7 +148,7 @@ export class ArchiveReplay {
           this.#apply({ entry, timeMs: atMs, isApproximate });
         } catch (error) {
           this.isStateValid = false;
-          return toProblem(segment.name, this.reached.index, error);
+          return toProblem(segment.name, this.lastGoodPosition.index, error);
         }
         if (store.revision >= revision) return "goal";
       }
@@ -158,11 +168,11 @@ export class ArchiveReplay {
   }
 
   /**
-   * Lowers `startMs` to at most `timeMs`. `startMs` comes from the clock of the node that wrote the
-   * backup, which may be ahead of the leader's clock that timestamped the log.
+   * Lowers `backupTimeMs` to at most `timeMs`. `backupTimeMs` comes from the clock of the node that
+   * wrote the backup, which may be ahead of the leader's clock that timestamped the log.
    */
   #capBackupTime(timeMs: number): void {
-    this.startMs = Math.max(this.earliestMs, Math.min(this.startMs, timeMs));
+    this.backupTimeMs = Math.max(this.earliestRestorableMs, Math.min(this.backupTimeMs, timeMs));
   }
 
   #apply({ entry, timeMs: atMs, isApproximate }: TimedEntry): void {
@@ -171,8 +181,8 @@ export class ArchiveReplay {
     // archive segment, or from the segment header. That time depends on how the log was cut into
     // segments, and the resulting backup should not. So keep the time of the previous entry
     // instead, unless the store does not record timestamps yet.
-    const keepsTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
-    const timeMs = keepsTime ? this.#lastApplied.timeMs : atMs;
+    const keepsPreviousTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
+    const timeMs = keepsPreviousTime ? this.#lastApplied.timeMs : atMs;
     const { access, revision } = store;
     const result = entry.kind === "command" ? applyTo(store, entry) : null;
     // Free compacted history here. A node does that when it is idle, but a replay is never idle.
@@ -196,8 +206,8 @@ export class ArchiveReplay {
         `the replayed state at index ${index} is not the one that its leader recorded`,
       );
     }
-    if (result.isConfirmed === true) this.#confirmedPosition = this.#hashedPosition;
-    this.#hashedPosition = this.reached;
+    if (result.isConfirmed === true) this.#lastHashMatchPosition = this.#lastHashedPosition;
+    this.#lastHashedPosition = this.lastGoodPosition;
   }
 }
 
@@ -208,7 +218,7 @@ function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMach
   // know.
   if (level > NEWEST_LEVEL) {
     throw damagedError(
-      `it enables data format ${formatOf(level)}, which needs a newer version of Quorate`,
+      `it enables data format ${formatNumberOfLevel(level)}, which needs a newer version of Quorate`,
     );
   }
   try {

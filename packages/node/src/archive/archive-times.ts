@@ -15,13 +15,13 @@ import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { readIntactSegments } from "./archive-parts.ts";
 
-const GROUPS_AT_ONCE = 8;
-const CLOCK_SAMPLES = 8;
+const CONCURRENT_GROUP_READS = 8;
+const CLOCK_SKEW_SAMPLE_SEGMENTS = 8;
 /**
  * An archiver may take this long to read a new entry. Apparent clock skew up to this size is
  * ignored, because it may be just that delay.
  */
-const READ_DELAY_MS = 1000;
+const ARCHIVER_READ_DELAY_MS = 1000;
 
 export interface TimedEntry {
   readonly entry: LogEntry;
@@ -65,10 +65,10 @@ export async function splitLogAtTime(
   const runs: EntryRun[] = [];
   const groups = await listGroups(source, lineage.folder);
   while (groups.length > 0) {
-    const segmentsToRead = groups.splice(0, GROUPS_AT_ONCE).map(async (group) => {
+    const segmentsToRead = groups.splice(0, CONCURRENT_GROUP_READS).map(async (group) => {
       const segments = await listSegments(source, lineage.folder, group);
-      const last = await readIntactSegments(source, lineage, segments.slice(-1)).next();
-      const { index = 0, groupStamps } = last.value?.header ?? {};
+      const lastSegmentRead = await readIntactSegments(source, lineage, segments.slice(-1)).next();
+      const { index = 0, groupStamps } = lastSegmentRead.value?.header ?? {};
       const { earliestMs = 0, latestMs = Infinity } = groupStamps ?? {};
       if (earliestMs <= timeMs && timeMs < latestMs) return segments;
       runs.push({ firstIndex: group, lastIndex: index, isLater: latestMs > timeMs });
@@ -83,8 +83,10 @@ export async function splitLogAtTime(
     }
   }
   const oldestIndex = lineage.fullBackups[0]?.index ?? 0;
-  const kept = runs.filter(({ lastIndex }) => lastIndex >= oldestIndex);
-  return mergeRuns(kept.toSorted((left, right) => left.firstIndex - right.firstIndex));
+  const runsSinceOldestBackup = runs.filter(({ lastIndex }) => lastIndex >= oldestIndex);
+  return mergeRuns(
+    runsSinceOldestBackup.toSorted((left, right) => left.firstIndex - right.firstIndex),
+  );
 }
 
 /**
@@ -100,18 +102,21 @@ export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): 
   // clock). Use the largest difference among several recent segments, because different nodes may
   // have archived them.
   const group = (await listGroups(source, folder)).at(-1) ?? 0;
-  const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SAMPLES);
-  let aheadMs = 0;
+  const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SKEW_SAMPLE_SEGMENTS);
+  let archiverClockAheadMs = 0;
   for await (const segment of readIntactSegments(source, lineage, recent)) {
     const stampMs = timedEntries(segment).findLast(({ timeMs }) => timeMs !== null)?.timeMs;
-    aheadMs = Math.max(aheadMs, segment.header.timeMs - (stampMs ?? Infinity));
+    archiverClockAheadMs = Math.max(
+      archiverClockAheadMs,
+      segment.header.timeMs - (stampMs ?? Infinity),
+    );
   }
-  return head.timeMs - (aheadMs > READ_DELAY_MS ? aheadMs : 0);
+  return head.timeMs - (archiverClockAheadMs > ARCHIVER_READ_DELAY_MS ? archiverClockAheadMs : 0);
 }
 
 /** When the store's current revision was written. Null if the history does not record that. */
 export function revisionTimeMs({ history, revision }: KvStateMachine): number | null {
-  const page = history.list({ ...ALL_CHANGES, fromRevision: revision, limit: 1 });
+  const page = history.list({ ...ALL_CHANGES_QUERY, fromRevision: revision, limit: 1 });
   const [change] = "code" in page ? [] : page.changes;
   if (change !== undefined) return change.timeMs;
   // The first revision of a new, restored or recovered cluster has no change to take the time from.
@@ -121,7 +126,7 @@ export function revisionTimeMs({ history, revision }: KvStateMachine): number | 
 /** Whether the store remembers a change that is stamped later than `timeMs`. */
 export function hasChangeAfter({ history }: KvStateMachine, timeMs: number): boolean {
   for (let cursor: HistoryCursor | null = null; ;) {
-    const page = history.list({ ...ALL_CHANGES, cursor });
+    const page = history.list({ ...ALL_CHANGES_QUERY, cursor });
     if ("code" in page) return false;
     if (page.changes.some((change) => (change.timeMs ?? 0) > timeMs)) return true;
     if (page.rest === null) return false;
@@ -129,7 +134,7 @@ export function hasChangeAfter({ history }: KvStateMachine, timeMs: number): boo
   }
 }
 
-const ALL_CHANGES = {
+const ALL_CHANGES_QUERY = {
   key: Uint8Array.of(0),
   rangeEnd: Uint8Array.of(0),
   fromRevision: 0,
@@ -147,7 +152,7 @@ function splitSegmentAtTime(
   // An entry without a stamp precedes `timeMs` if a full backup from before that time contains it,
   // even if its segment was archived later.
   const earlierBackup = fullBackups.findLast(
-    (full) => full.index <= segment.header.index && full.timeMs <= timeMs,
+    (backup) => backup.index <= segment.header.index && backup.timeMs <= timeMs,
   );
   const singleEntryRuns = timedEntries(segment).flatMap(
     ({ entry: { index }, timeMs: atMs, isApproximate }) => {

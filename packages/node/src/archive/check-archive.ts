@@ -11,7 +11,7 @@ import { findLineages, successorsOf } from "./archive-catalog.ts";
 import { readFullBackup } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs } from "./archive-times.ts";
-import { noFullBackup } from "./replay-to-goal.ts";
+import { noFullBackupProblem } from "./replay-to-goal.ts";
 
 /** A restorable span of revisions and times, and the index of its last log entry. */
 type ReplayedSpan = ArchiveSpan & { readonly index: number };
@@ -41,21 +41,24 @@ async function checkLineage(
   const { head, folder } = lineage;
   const problems: ArchiveProblem[] = "what" in head ? [head] : [];
   if (lineage.fullBackups.length === 0) {
-    return { spans: [], problems: [...problems, noFullBackup(lineage)] };
+    return { spans: [], problems: [...problems, noFullBackupProblem(lineage)] };
   }
   const spans: ReplayedSpan[] = [];
   let { fullBackups } = lineage;
-  let [checkedName, reachedIndex] = ["", -1];
-  for (let fullBackup; (fullBackup = firstAfter(fullBackups, checkedName)) !== undefined;) {
-    checkedName = fullBackup.name;
-    const { span, problem } = await checkFrom(
+  let [lastCheckedBackupName, lastReplayedIndex] = ["", -1];
+  for (
+    let fullBackup;
+    (fullBackup = firstBackupAfter(fullBackups, lastCheckedBackupName)) !== undefined;
+  ) {
+    lastCheckedBackupName = fullBackup.name;
+    const { span, problem } = await checkBackupAndReplay(
       source,
       lineage,
       fullBackup,
-      fullBackup.index <= reachedIndex,
+      fullBackup.index <= lastReplayedIndex,
     );
     if (span !== undefined) spans.push(span);
-    reachedIndex = span?.index ?? reachedIndex;
+    lastReplayedIndex = span?.index ?? lastReplayedIndex;
     if (problem === undefined) continue;
     // A damaged segment that spans a full backup's index is reported twice: by the replay from the
     // previous backup, and by the replay from this one. Keep only the later report, because
@@ -70,17 +73,17 @@ async function checkLineage(
   }
   const [oldest] = fullBackups;
   if (oldest === undefined) return null;
-  const isKept = ({ index }: { readonly index: number }): boolean => index >= oldest.index;
+  const isRetained = ({ index }: { readonly index: number }): boolean => index >= oldest.index;
   return {
-    spans: spans.filter(isKept).map(({ from, to }) => ({ from, to })),
+    spans: spans.filter(isRetained).map(({ from, to }) => ({ from, to })),
     // A gap is a run of entries that were never archived. A problem with `isGap` set counts as
     // harmless. So keep that flag only if the replay got past the gap, by resuming from a later
     // full backup.
-    problems: problems.filter(isKept).map(({ name, what, index, isGap = false }) => ({
+    problems: problems.filter(isRetained).map(({ name, what, index, isGap = false }) => ({
       name,
       what,
       index,
-      isGap: isGap && index < reachedIndex,
+      isGap: isGap && index < lastReplayedIndex,
     })),
   };
 }
@@ -89,28 +92,31 @@ async function checkLineage(
  * The first backup whose name sorts after `name`. Names sort by log index, and also distinguish a
  * damaged backup from its replacement at the same index.
  */
-function firstAfter(fullBackups: readonly ArchivePart[], name: string): ArchivePart | undefined {
+function firstBackupAfter(
+  fullBackups: readonly ArchivePart[],
+  name: string,
+): ArchivePart | undefined {
   return fullBackups.find((fullBackup) => fullBackup.name > name);
 }
 
 /**
- * @param onlyVerifies Verify the backup without replaying the log after it, because the replay from
+ * @param skipsReplay Verify the backup without replaying the log after it, because the replay from
  * an earlier backup has already covered that log.
  */
-async function checkFrom(
+async function checkBackupAndReplay(
   source: ArchiveSource,
   lineage: Lineage,
   fullBackup: ArchivePart,
-  onlyVerifies: boolean,
+  skipsReplay: boolean,
 ): Promise<{ span?: ReplayedSpan; problem?: ArchiveProblem }> {
-  const replay = await (onlyVerifies
+  const replay = await (skipsReplay
     ? readFullBackup(source, lineage, fullBackup, new KvRestorer(null))
     : ArchiveReplay.load(source, lineage, fullBackup));
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};
   const outcome = await replay.run({});
-  const { index, revision, timeMs } = replay.reached;
+  const { index, revision, timeMs } = replay.lastGoodPosition;
   const untilMs = outcome === "end" ? await completeUntilMs(source, lineage) : 0;
-  const from = { revision: fullBackup.revision, timeMs: replay.startMs };
+  const from = { revision: fullBackup.revision, timeMs: replay.backupTimeMs };
   const span = { from, to: { revision, timeMs: Math.max(timeMs, untilMs) }, index };
   return typeof outcome === "string" ? { span } : { span, problem: outcome };
 }

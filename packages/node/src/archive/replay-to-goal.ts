@@ -17,7 +17,7 @@ import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { firstMissingIndex } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs, hasChangeAfter } from "./archive-times.ts";
-import type { Crossing } from "./time-crossing.ts";
+import type { LogPositionOfTime } from "./time-crossing.ts";
 
 const SAME_STATE_NOTE = "Other parts gave the same state";
 const LATE_BACKUP_NOTE =
@@ -35,7 +35,7 @@ export type BrokenArchive = Extract<ArchiveRefusal, { kind: "broken" }>;
  * If the goal is a time, this adds that time's position in the log: `earlierIndex` is the last
  * entry at or before the time, and `laterIndex` is the first entry after it.
  */
-type Goal = ArchiveGoal & Partial<Crossing>;
+type Goal = ArchiveGoal & Partial<LogPositionOfTime>;
 
 /**
  * Whether a full backup may have been taken after the goal. It can then have the right keys, but
@@ -75,35 +75,36 @@ export async function replayTo(
   const { folder } = lineage;
   const { timeMs: goalMs = Infinity, earlierIndex = 0 } = goal;
   const bypassed: ArchiveProblem[] = [];
-  let broken: BrokenArchive = { kind: "broken", problems: [], newest: null };
+  let failure: BrokenArchive = { kind: "broken", problems: [], newest: null };
   for (const fullBackup of candidateBackups(lineage, goal)) {
     // If a replay has already failed at missing or damaged log entries, skip older backups. Their
     // replay would need the same entries.
-    if (broken.newest !== null && !mayBeAfterGoal(fullBackup, goal)) continue;
+    if (failure.newest !== null && !mayBeAfterGoal(fullBackup, goal)) continue;
     const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) {
       bypassed.push(replay);
       continue;
     }
-    if (replay.earliestMs > goalMs && fullBackup.index > earlierIndex) continue;
+    if (replay.earliestRestorableMs > goalMs && fullBackup.index > earlierIndex) continue;
     const outcome = await replay.run(goal);
-    const { index, revision, timeMs } = replay.reached;
-    const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
+    const { index, revision, timeMs } = replay.lastGoodPosition;
+    const problemOrGoal = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
     // Accept a replay that hits damaged or missing entries exactly at the goal's time. The last
     // intact entries may be changes to users or leases. Those do not raise the revision, so the
     // operator can restore them only by asking for their time.
     const isAtGoalTime = replay.isStateValid && goal.timeMs === timeMs;
-    if (problem === "goal" || isAtGoalTime) {
-      const warnings = warningsFor(fullBackup, goal, [...broken.problems, ...bypassed]);
-      if (problem === "goal") warnings.push(...(await clockSkewWarnings(source, lineage, goal)));
-      else warnings.push(withNote(problem, TRUNCATED_NOTE));
+    if (problemOrGoal === "goal" || isAtGoalTime) {
+      const warnings = warningsFor(fullBackup, goal, [...failure.problems, ...bypassed]);
+      if (problemOrGoal === "goal") {
+        warnings.push(...(await clockSkewWarnings(source, lineage, goal)));
+      } else warnings.push(withNote(problemOrGoal, TRUNCATED_NOTE));
       return finishReplay(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
     }
-    broken = { kind: "broken", problems: [problem], newest: { folder, revision, timeMs } };
+    failure = { kind: "broken", problems: [problemOrGoal], newest: { folder, revision, timeMs } };
   }
   return explainFailure(source, lineage, {
-    ...broken,
-    problems: [...broken.problems, ...bypassed],
+    ...failure,
+    problems: [...failure.problems, ...bypassed],
   });
 }
 
@@ -115,7 +116,7 @@ async function finishReplay(
 ): Promise<ReplayResult | ArchiveRefusal> {
   const { folder, head } = lineage;
   const { replay, warnings: bypassed, isAtEnd } = finishedReplay;
-  const { revision, timeMs: reachedMs } = replay.reached;
+  const { revision, timeMs: reachedMs } = replay.lastGoodPosition;
   const untilMs = isAtEnd
     ? Math.max(await completeUntilMs(source, lineage), replay.lastCommandTimeMs)
     : null;
@@ -182,17 +183,21 @@ function isAfterHead(
 async function explainFailure(
   source: ArchiveSource,
   lineage: Lineage,
-  broken: BrokenArchive,
+  failure: BrokenArchive,
 ): Promise<ArchiveRefusal> {
-  if (lineage.fullBackups.length === 0) return { ...broken, problems: [noFullBackup(lineage)] };
-  const [first] = broken.problems;
-  if (first === undefined) {
+  if (lineage.fullBackups.length === 0) {
+    return { ...failure, problems: [noFullBackupProblem(lineage)] };
+  }
+  const [firstProblem] = failure.problems;
+  if (firstProblem === undefined) {
     const untilMs = await completeUntilMs(source, lineage);
     return outOfRangeRefusal(source, lineage, untilMs === 0 ? lineage.end.timeMs : untilMs);
   }
-  const isOnlyGap = broken.problems.every(({ isGap }) => isGap === true);
-  const afterGap = isOnlyGap ? await firstPointAfter(source, lineage, first.index) : null;
-  return afterGap === null ? broken : { ...broken, afterGap };
+  const isOnlyGap = failure.problems.every(({ isGap }) => isGap === true);
+  const afterGap = isOnlyGap
+    ? await firstRestorablePointAfter(source, lineage, firstProblem.index)
+    : null;
+  return afterGap === null ? failure : { ...failure, afterGap };
 }
 
 async function outOfRangeRefusal(
@@ -200,7 +205,7 @@ async function outOfRangeRefusal(
   lineage: Lineage,
   untilMs: number,
 ): Promise<ArchiveRefusal> {
-  const from = await firstPointAfter(source, lineage, 0);
+  const from = await firstRestorablePointAfter(source, lineage, 0);
   const to = { ...lineage.end, timeMs: Math.max(untilMs, from?.timeMs ?? 0) };
   return {
     kind: "outside",
@@ -208,7 +213,7 @@ async function outOfRangeRefusal(
   };
 }
 
-async function firstPointAfter(
+async function firstRestorablePointAfter(
   source: ArchiveSource,
   lineage: Lineage,
   index: number,
@@ -219,7 +224,7 @@ async function firstPointAfter(
     // With this goal, the replay applies no command. It only reads the first timestamp in the log
     // after the backup, and corrects `replay.startMs` with it.
     await replay.run({ timeMs: -Infinity });
-    return { revision: fullBackup.revision, timeMs: replay.startMs };
+    return { revision: fullBackup.revision, timeMs: replay.backupTimeMs };
   }
   return null;
 }
@@ -232,20 +237,22 @@ function warningsFor(
   if (!mayBeAfterGoal(fullBackup, goal)) {
     return bypassed.map((problem) => withNote(problem, SAME_STATE_NOTE));
   }
-  const oldest = {
+  const noOlderBackupProblem = {
     name: fullBackup.name,
     index: fullBackup.index,
     what: "nothing older is archived",
   };
   const isBeforeLog = bypassed.length === 0 && goal.earlierIndex === 0;
-  return (isBeforeLog ? [oldest] : bypassed).map((problem) => withNote(problem, LATE_BACKUP_NOTE));
+  return (isBeforeLog ? [noOlderBackupProblem] : bypassed).map((problem) =>
+    withNote(problem, LATE_BACKUP_NOTE),
+  );
 }
 
 function withNote(problem: ArchiveProblem, note: string): ArchiveProblem {
   return { ...problem, what: `${problem.what}. ${note}` };
 }
 
-export function noFullBackup({ folder }: Lineage): ArchiveProblem {
+export function noFullBackupProblem({ folder }: Lineage): ArchiveProblem {
   const what = "there is no full backup: it was lost, or the archiver has not finished the first";
   return { name: inFolder(folder, "full"), what, index: Infinity };
 }
@@ -262,7 +269,7 @@ function problemAtEnd(
   if ("what" in head) return head;
   // A later full backup proves that the log continued, even if the archiver died before it updated
   // the head.
-  const isLast = fullBackups.every((fullBackup) => fullBackup.index <= index);
-  if (isLast && goal.revision === undefined) return "goal";
+  const hasNoLaterBackup = fullBackups.every((fullBackup) => fullBackup.index <= index);
+  if (hasNoLaterBackup && goal.revision === undefined) return "goal";
   return { name: inFolder(folder, "log"), what: `it ends at index ${index}`, index };
 }

@@ -78,10 +78,12 @@ async function chooseLineage(
   // A lineage is current if it has no successors. It is also current if its last write came after
   // all its successors ended: it may be the production cluster, and the successors may have been
   // mere trial restores.
-  const current = lineages.filter((lineage) =>
+  const currentLineages = lineages.filter((lineage) =>
     successorsOf(lineage, lineages).every(({ end }) => end.timeMs < lineage.end.timeMs),
   );
-  if (current.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
+  if (currentLineages.length > 1) {
+    return { kind: "ambiguous", histories: summarizeLineages(lineages) };
+  }
   const { timeMs } = goal;
   const candidates = [];
   for (const lineage of lineages) {
@@ -90,14 +92,14 @@ async function chooseLineage(
   }
   const matching = candidates.filter(
     ({ lineage, runs }) =>
-      !wantsNewestState(goal) && (runs.length > 1 || includes(spanOf(lineage), goal)),
+      !wantsNewestState(goal) && (runs.length > 1 || spanIncludesGoal(spanOf(lineage), goal)),
   );
   if (matching.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
   // A lineage's span comes from the names of its archived objects, which give exact revisions but
   // only approximate times. So if the goal time is outside every span, still try the current
   // lineage.
   const fallback = candidates.find(
-    ({ lineage }) => lineage === current[0] && goal.revision === undefined,
+    ({ lineage }) => lineage === currentLineages[0] && goal.revision === undefined,
   );
   return matching[0] ?? fallback ?? { kind: "outside", histories: summarizeLineages(lineages) };
 }
@@ -110,12 +112,12 @@ function summarizeLineages(
     .map((lineage) => ({ folder: lineage.folder, span: spanOf(lineage) }));
 }
 
-function spanOf({ fullBackups: [first], end }: Lineage): ArchiveSpan | null {
-  if (first === undefined) return null;
-  return { from: { revision: first.revision, timeMs: first.timeMs }, to: end };
+function spanOf({ fullBackups: [oldestBackup], end }: Lineage): ArchiveSpan | null {
+  if (oldestBackup === undefined) return null;
+  return { from: { revision: oldestBackup.revision, timeMs: oldestBackup.timeMs }, to: end };
 }
 
-function includes(span: ArchiveSpan | null, goal: ArchiveGoal): boolean {
+function spanIncludesGoal(span: ArchiveSpan | null, goal: ArchiveGoal): boolean {
   const field = goal.revision === undefined ? "timeMs" : "revision";
   const wanted = goal[field] ?? 0;
   return span !== null && span.from[field] <= wanted && wanted <= span.to[field];
@@ -126,13 +128,13 @@ async function newestInOtherLineages(
   lineage: Lineage,
   allLineages: readonly Lineage[],
 ): Promise<BrokenArchive["newest"]> {
-  const earlier = allLineages
+  const othersNewestFirst = allLineages
     .filter(({ folder }) => folder !== lineage.folder)
     .toSorted(
       (left, right) =>
         successorsOf(left, allLineages).length - successorsOf(right, allLineages).length,
     );
-  for (const other of earlier) {
+  for (const other of othersNewestFirst) {
     // Replay as far as possible. The goal is unreachable, so the result is an error that reports
     // the newest state reached.
     const result = await replayTo(source, other, { revision: Infinity });

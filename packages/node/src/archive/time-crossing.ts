@@ -8,7 +8,7 @@ import type { EntryRun } from "./archive-times.ts";
  * The position in the log at which the entries' timestamps pass a given time. Entries between the
  * two indexes have no timestamp, or are missing.
  */
-export interface Crossing {
+export interface LogPositionOfTime {
   /** The last entry at or before that time, or 0. */
   readonly earlierIndex: LogIndex;
   /** The first entry after that time, or Infinity. */
@@ -26,32 +26,38 @@ export async function findCrossing(
   source: ArchiveSource,
   lineage: Lineage,
   runs: readonly EntryRun[],
-): Promise<Crossing | ArchiveRefusal> {
-  const crossingBefore = (at: number): Crossing => ({
-    earlierIndex: runs[at - 1]?.lastIndex ?? 0,
-    laterIndex: runs[at]?.firstIndex ?? Infinity,
+): Promise<LogPositionOfTime | ArchiveRefusal> {
+  const crossingBefore = (runIndex: number): LogPositionOfTime => ({
+    earlierIndex: runs[runIndex - 1]?.lastIndex ?? 0,
+    laterIndex: runs[runIndex]?.firstIndex ?? Infinity,
   });
-  const start = runs[0]?.isLater === false ? 1 : 0;
-  const outOfOrderRuns = runs.slice(start, runs.findLastIndex(({ isLater }) => !isLater) + 1);
-  let crossing = crossingBefore(start);
+  const firstLaterRunIndex = runs[0]?.isLater === false ? 1 : 0;
+  const outOfOrderRuns = runs.slice(
+    firstLaterRunIndex,
+    runs.findLastIndex(({ isLater }) => !isLater) + 1,
+  );
+  let crossing = crossingBefore(firstLaterRunIndex);
   if (outOfOrderRuns.length === 0) return crossing;
   // A clock went back, so runs from before and after the target time alternate. A run that changed
   // neither keys nor users can go on either side of the crossing. Replay the log to find out which
   // runs changed something.
   let state = await stateAt(source, lineage, crossing.earlierIndex);
-  let revisions = [state?.revision];
+  let candidateRevisions = [state?.revision];
   let hasLaterChange = false;
   for (const [at, { lastIndex, isLater }] of outOfOrderRuns.entries()) {
     const previous = state;
     state = await stateAt(source, lineage, lastIndex);
-    const hasChanged = state === null || state.version !== previous?.version;
+    const hasChanged = state === null || state.fingerprint !== previous?.fingerprint;
     if (isLater) hasLaterChange ||= hasChanged;
     else if (!hasLaterChange) {
-      [crossing, revisions] = [crossingBefore(start + at + 1), [state?.revision]];
-    } else if (hasChanged) revisions.push(state?.revision);
+      [crossing, candidateRevisions] = [
+        crossingBefore(firstLaterRunIndex + at + 1),
+        [state?.revision],
+      ];
+    } else if (hasChanged) candidateRevisions.push(state?.revision);
   }
-  if (revisions.length === 1) return crossing;
-  const knownRevisions = new Set(revisions.filter((revision) => revision !== undefined));
+  if (candidateRevisions.length === 1) return crossing;
+  const knownRevisions = new Set(candidateRevisions.filter((revision) => revision !== undefined));
   return { kind: "clockWentBack", folder: lineage.folder, revisions: [...knownRevisions] };
 }
 
@@ -63,7 +69,7 @@ async function stateAt(
   source: ArchiveSource,
   lineage: Lineage,
   index: LogIndex,
-): Promise<{ revision: number; version: string } | null> {
+): Promise<{ revision: number; fingerprint: string } | null> {
   const fullBackup = lineage.fullBackups.findLast(
     (backup, at) => at === 0 || backup.index <= index,
   );
@@ -72,6 +78,6 @@ async function stateAt(
   if (replay === null || "what" in replay) return null;
   await replay.run({ timeMs: -Infinity, earlierIndex: index });
   const { revision, access } = replay.store;
-  if (replay.reached.index < index) return null;
-  return { revision, version: [revision, ...access.digest()].join() };
+  if (replay.lastGoodPosition.index < index) return null;
+  return { revision, fingerprint: [revision, ...access.digest()].join() };
 }

@@ -1,7 +1,13 @@
 import type { Clock } from "../ports/clock.ts";
 import type { PoolAccount, MemoryNeed, Pool, User, Waiter } from "./pool.ts";
 import type { Owner, MemoryUse } from "./shares.ts";
-import { ALLOWANCE_BYTES, maxAttainableBytes, maxRequestBytes, Usage, USES } from "./shares.ts";
+import {
+  CONNECTION_ALLOWANCE_BYTES,
+  maxAttainableBytes,
+  maxRequestBytes,
+  Usage,
+  MEMORY_USES,
+} from "./shares.ts";
 
 /**
  * After a search for clients to evict has failed, it is not repeated for this long, because each
@@ -10,7 +16,7 @@ import { ALLOWANCE_BYTES, maxAttainableBytes, maxRequestBytes, Usage, USES } fro
 const EVICTION_RETRY_MS = 100;
 
 /** Why memory was refused. `tooLarge` if it could never be granted. */
-export interface Shortfall {
+export interface MemoryRefusal {
   readonly code: "overloaded" | "tooLarge";
   readonly message: string;
 }
@@ -27,7 +33,7 @@ export interface Reservation {
    * Ends the wait early. The `done` callback of `Account.reserve` is called now: with a grant if
    * memory can be freed, otherwise with a refusal. Does nothing if the reservation is not waiting.
    */
-  decide(): void;
+  grantOrRefuseNow(): void;
   /** Returns the memory, or stops waiting. Idempotent. */
   release(): void;
 }
@@ -37,7 +43,7 @@ export interface BudgetOperations {
   readonly clock: Clock;
   poolOf(owner: Owner): Pool;
   /** Counts and describes a refusal. */
-  refuse(owner: Owner, use: MemoryUse, bytes: number): Shortfall;
+  refuse(owner: Owner, use: MemoryUse, bytes: number): MemoryRefusal;
   /** Counts a disconnect, and returns the reason for the client. */
   noteEviction(owner: Owner, bytes: number): string;
 }
@@ -48,7 +54,7 @@ export class Account implements PoolAccount {
   readonly waiting: Set<Waiter> = new Set();
   user: User;
   /** When the client last sent or read part of a large message. Used to detect stalled clients. */
-  progressMs = 0;
+  lastProgressAtMs = 0;
   isClosed = false;
   readonly #budget: BudgetOperations;
   readonly #onEvicted: (reason: string) => void;
@@ -62,7 +68,7 @@ export class Account implements PoolAccount {
     this.#owner = owner;
     this.#pool = budget.poolOf(owner);
     this.user = this.#pool.userOf(owner);
-    this.user.holders.add(this);
+    this.user.accounts.add(this);
   }
 
   get owner(): Owner {
@@ -87,18 +93,18 @@ export class Account implements PoolAccount {
    * Moves all of the account's charges to `owner`: after a login, or when credentials stop being
    * valid.
    */
-  assign(owner: Owner): void {
+  changeOwner(owner: Owner): void {
     if (this.isClosed || (owner.kind === this.#owner.kind && owner.name === this.#owner.name)) {
       return;
     }
-    for (const use of USES) this.#pool.add(this, use, -this.usage[use]);
-    this.#pool.remove(this);
+    for (const use of MEMORY_USES) this.#pool.addUsage(this, use, -this.usage[use]);
+    this.#pool.removeAccount(this);
     this.#owner = owner;
     this.#pool = this.#budget.poolOf(owner);
     this.#attachToUser();
-    for (const use of USES) this.#pool.add(this, use, this.usage[use]);
-    if (this.waiting.size > 0) this.#pool.block(this);
-    this.#pool.settleOverdraft();
+    for (const use of MEMORY_USES) this.#pool.addUsage(this, use, this.usage[use]);
+    if (this.waiting.size > 0) this.#pool.markBlocked(this);
+    this.#pool.evictUntilWithinCapacity();
   }
 
   /**
@@ -110,10 +116,10 @@ export class Account implements PoolAccount {
   }
 
   /** For work that cannot wait. Returns null if `bytes` were charged. */
-  tryCharge(use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
+  tryCharge(use: MemoryUse, bytes: number, isEssential = false): MemoryRefusal | null {
     const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
     const need = { use, bytes, isEssential: isEssential || isPrivileged };
-    if (!this.findRoom(need)) return this.#budget.refuse(this.#owner, use, bytes);
+    if (!this.tryMakeRoom(need)) return this.#budget.refuse(this.#owner, use, bytes);
     this.charge(use, bytes);
     return null;
   }
@@ -127,12 +133,12 @@ export class Account implements PoolAccount {
     if (this.isClosed && use !== "pending") return;
     if (this.isClosed && this.usage.total === 0) this.#attachToUser();
     const { usage } = this;
-    const wasIdle = usage.requests + usage.replies <= ALLOWANCE_BYTES;
+    const wasIdle = usage.requests + usage.replies <= CONNECTION_ALLOWANCE_BYTES;
     usage.add(use, bytes);
-    this.#pool.add(this, use, bytes);
+    this.#pool.addUsage(this, use, bytes);
     if (wasIdle || (bytes < 0 && (use === "replies" || use === "requests"))) this.noteProgress();
-    if (bytes > 0) this.#pool.settleOverdraft();
-    if (this.isClosed && usage.total === 0) this.#pool.remove(this);
+    if (bytes > 0) this.#pool.evictUntilWithinCapacity();
+    if (this.isClosed && usage.total === 0) this.#pool.removeAccount(this);
   }
 
   release(use: MemoryUse, bytes: number): void {
@@ -140,12 +146,12 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * Borrows optional memory that only makes a client faster. `recall` is called once other work
-   * needs the memory, and must then release it. Returns the function that releases it, or null if
-   * other work is waiting already.
+   * Borrows optional memory that only makes a client faster. `onMemoryNeeded` is called once other
+   * work needs the memory, and must then release it. Returns the function that releases it, or null
+   * if other work is waiting already.
    */
-  borrow(bytes: number, recall: () => void): (() => void) | null {
-    const endLoan = this.#pool.lend(recall);
+  borrow(bytes: number, onMemoryNeeded: () => void): (() => void) | null {
+    const endLoan = this.#pool.lend(onMemoryNeeded);
     if (endLoan === null) return null;
     this.charge("connections", bytes);
     return () => {
@@ -160,7 +166,9 @@ export class Account implements PoolAccount {
    */
   noteProgress(): void {
     const { requests, replies } = this.usage;
-    if (requests + replies > ALLOWANCE_BYTES) this.progressMs = this.#budget.clock.nowMs();
+    if (requests + replies > CONNECTION_ALLOWANCE_BYTES) {
+      this.lastProgressAtMs = this.#budget.clock.nowMs();
+    }
   }
 
   /**
@@ -174,31 +182,31 @@ export class Account implements PoolAccount {
   reserve(
     use: MemoryUse,
     bytes: number,
-    done: (shortfall: Shortfall | null) => void,
+    done: (refusal: MemoryRefusal | null) => void,
     isEssential = false,
   ): Reservation {
     return this.reserveFor({ use, bytes, isEssential }, done);
   }
 
   /** Like {@link reserve}, with all fields of a {@link MemoryNeed}. */
-  reserveFor(need: MemoryNeed, done: (shortfall: Shortfall | null) => void): Reservation {
+  reserveFor(need: MemoryNeed, done: (refusal: MemoryRefusal | null) => void): Reservation {
     const { use, bytes, isEssential } = need;
     const reservation = new AccountReservation(this, need, this.#budget, done);
-    const isNext = isEssential || !this.#waitsFor(use);
-    if (isNext && !this.isClosed && this.#pool.fits(this, reservation)) {
+    const isFirstInLine = isEssential || !this.#hasWaiterFor(use);
+    if (isFirstInLine && !this.isClosed && this.#pool.fits(this, reservation)) {
       reservation.grant();
     } else if (this.isClosed || bytes > this.largestBytes) {
       reservation.refuseSoon();
     } else {
-      reservation.sinceMs = this.#budget.clock.nowMs();
+      reservation.waitingSinceMs = this.#budget.clock.nowMs();
       this.waiting.add(reservation);
-      this.#pool.block(this);
+      this.#pool.markBlocked(this);
     }
     return reservation;
   }
 
   /** Whether `need` fits now, if necessary after evicting stalled or much larger clients. */
-  findRoom(need: MemoryNeed): boolean {
+  tryMakeRoom(need: MemoryNeed): boolean {
     return !this.isClosed && (this.#pool.fits(this, need) || this.#evictFor(need));
   }
 
@@ -209,12 +217,12 @@ export class Account implements PoolAccount {
    */
   close(): void {
     if (this.isClosed) return;
-    for (const use of USES) if (use !== "pending") this.release(use, this.usage[use]);
+    for (const use of MEMORY_USES) if (use !== "pending") this.release(use, this.usage[use]);
     this.isClosed = true;
     for (const waiter of this.waiting) {
       if (waiter instanceof AccountReservation) waiter.refuseSoon();
     }
-    if (this.usage.total === 0) this.#pool.remove(this);
+    if (this.usage.total === 0) this.#pool.removeAccount(this);
   }
 
   /**
@@ -222,17 +230,17 @@ export class Account implements PoolAccount {
    * may be in the middle of sending.
    */
   evict(): void {
-    const reason = this.#budget.noteEviction(this.#owner, this.usage.reclaimable);
+    const reason = this.#budget.noteEviction(this.#owner, this.usage.reclaimableBytes);
     this.close();
     this.#budget.clock.soon(() => this.#onEvicted(reason));
   }
 
   #attachToUser(): void {
     this.user = this.#pool.userOf(this.#owner);
-    this.user.holders.add(this);
+    this.user.accounts.add(this);
   }
 
-  #waitsFor(use: MemoryUse): boolean {
+  #hasWaiterFor(use: MemoryUse): boolean {
     if (this.waiting.size === 0) return false;
     for (const waiter of this.waiting) if (waiter.use === use) return true;
     return false;
@@ -253,7 +261,7 @@ class AccountReservation implements Reservation, Waiter {
   readonly keepsWaiting: MemoryNeed["keepsWaiting"];
   use: MemoryUse;
   bytes: number;
-  sinceMs = 0;
+  waitingSinceMs = 0;
   isGranted = false;
   readonly #account: Account;
   readonly #budget: BudgetOperations;
@@ -261,13 +269,13 @@ class AccountReservation implements Reservation, Waiter {
    * The callback for the result. Null once it has been called, or the reservation was granted or
    * released.
    */
-  #done: ((shortfall: Shortfall | null) => void) | null;
+  #done: ((refusal: MemoryRefusal | null) => void) | null;
 
   constructor(
     account: Account,
     need: MemoryNeed,
     budget: BudgetOperations,
-    done: (shortfall: Shortfall | null) => void,
+    done: (refusal: MemoryRefusal | null) => void,
   ) {
     this.use = need.use;
     this.bytes = need.bytes;
@@ -293,8 +301,8 @@ class AccountReservation implements Reservation, Waiter {
     done?.(isGranted ? null : this.#budget.refuse(this.#account.owner, this.use, this.bytes));
   }
 
-  decide(): void {
-    if (this.#account.waiting.has(this)) this.settle(this.#account.findRoom(this));
+  grantOrRefuseNow(): void {
+    if (this.#account.waiting.has(this)) this.settle(this.#account.tryMakeRoom(this));
   }
 
   refuseSoon(): void {

@@ -1,15 +1,15 @@
 import type { Clock } from "../ports/clock.ts";
-import { Account, type BudgetOperations, type Shortfall } from "./account.ts";
+import { Account, type BudgetOperations, type MemoryRefusal } from "./account.ts";
 import { Pool, type User } from "./pool.ts";
 import type { Owner, MemoryUse } from "./shares.ts";
-import { maxRequestBytes, USES } from "./shares.ts";
+import { maxRequestBytes, MEMORY_USES } from "./shares.ts";
 
 const MIB = 1024 * 1024;
 /** Unauthenticated clients get an eighth of the budget, within these bounds. */
 const UNAUTHENTICATED_MIN_BYTES = 8 * MIB;
 const UNAUTHENTICATED_MAX_BYTES = 32 * MIB;
 
-export const LISTED_USERS = 5;
+export const LARGEST_USERS_COUNT = 5;
 
 export interface MemoryBudgetOptions {
   readonly totalBytes: number;
@@ -30,7 +30,7 @@ export class MemoryBudget {
   readonly totalBytes: number;
   readonly users: Pool;
   readonly strangers: Pool;
-  readonly refusals: Map<MemoryUse, number> = new Map(USES.map((use) => [use, 0]));
+  readonly refusals: Map<MemoryUse, number> = new Map(MEMORY_USES.map((use) => [use, 0]));
   evictions = 0;
   readonly #onShortage: MemoryBudgetOptions["onShortage"];
   readonly #operations: BudgetOperations;
@@ -67,7 +67,7 @@ export class MemoryBudget {
 
   largestUsers(): User[] {
     const allUsers = [...this.users.users.values(), ...this.strangers.users.values()];
-    return allUsers.toSorted((a, b) => b.usage.total - a.usage.total).slice(0, LISTED_USERS);
+    return allUsers.toSorted((a, b) => b.usage.total - a.usage.total).slice(0, LARGEST_USERS_COUNT);
   }
 
   stop(): void {
@@ -80,35 +80,35 @@ export class MemoryBudget {
     return kind === "stranger" ? this.strangers : this.users;
   }
 
-  #refuse(owner: Owner, use: MemoryUse, bytes: number): Shortfall {
+  #refuse(owner: Owner, use: MemoryUse, bytes: number): MemoryRefusal {
     const pool = this.#poolOf(owner);
-    const largestBytes = maxRequestBytes(pool.capacityBytes);
+    const requestLimitBytes = maxRequestBytes(pool.capacityBytes);
     const heldBytes = pool.users.get(owner.name)?.usage.total ?? 0;
-    const limit = this.#describe(pool);
+    const budgetText = this.#describeBudget(pool);
     this.refusals.set(use, (this.refusals.get(use) ?? 0) + 1);
     this.#onShortage?.(
-      `${limit} has no room for ${use} of ${owner.name}, which holds ${mib(heldBytes)}`,
+      `${budgetText} has no room for ${use} of ${owner.name}, which holds ${formatMib(heldBytes)}`,
     );
-    if (bytes > largestBytes) {
-      const message = `the request needs ${mib(bytes)}, and ${limit} allows one request ${mib(largestBytes)}: ask for less at a time, or give the node more memory`;
+    if (bytes > requestLimitBytes) {
+      const message = `the request needs ${formatMib(bytes)}, and ${budgetText} allows one request ${formatMib(requestLimitBytes)}: ask for less at a time, or give the node more memory`;
       return { code: "tooLarge", message };
     }
     const remedy = owner.kind === "stranger" ? "log in, or retry later" : REMEDIES[use];
-    const message = `${limit} has no room, and this user holds ${mib(heldBytes)} of it: ${remedy}`;
+    const message = `${budgetText} has no room, and this user holds ${formatMib(heldBytes)} of it: ${remedy}`;
     return { code: "overloaded", message };
   }
 
   #noteEviction(owner: Owner, bytes: number): string {
-    const reason = `it held ${mib(bytes)}, and ${this.#describe(this.#poolOf(owner))} had no room for other clients`;
+    const reason = `it held ${formatMib(bytes)}, and ${this.#describeBudget(this.#poolOf(owner))} had no room for other clients`;
     this.evictions += 1;
     this.#onShortage?.(`closed a connection of ${owner.name}: ${reason}`);
     return reason;
   }
 
-  #describe(pool: Pool): string {
+  #describeBudget(pool: Pool): string {
     return pool === this.strangers
-      ? `the node's memory budget of ${mib(pool.capacityBytes)} for clients that have not logged in`
-      : `the node's memory budget of ${mib(this.totalBytes)}`;
+      ? `the node's memory budget of ${formatMib(pool.capacityBytes)} for clients that have not logged in`
+      : `the node's memory budget of ${formatMib(this.totalBytes)}`;
   }
 }
 
@@ -122,6 +122,6 @@ const REMEDIES: Readonly<Record<MemoryUse, string>> = {
   backups: "retry later, or use another node",
 };
 
-function mib(bytes: number): string {
+function formatMib(bytes: number): string {
   return `${Number((bytes / MIB).toFixed(1))} MiB`;
 }

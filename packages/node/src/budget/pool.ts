@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "../ports/clock.ts";
-import type { Demand, Owner, MemoryUse } from "./shares.ts";
-import { ALLOWANCE_BYTES, fits, maxRequestBytes, Usage } from "./shares.ts";
+import type { MemoryRequest, Owner, MemoryUse } from "./shares.ts";
+import { CONNECTION_ALLOWANCE_BYTES, canGrant, maxRequestBytes, Usage } from "./shares.ts";
 
 /**
  * Once a request has waited this long for memory, the pool may disconnect clients that are stalled
@@ -14,20 +14,20 @@ const EVICT_AFTER_MS = 500;
 export const WAIT_MAX_MS = 4000;
 /** A client is stalled if it has neither read a reply nor finished a request for this long. */
 const STALLED_MS = 2000;
-const SWEEP_MS = 100;
+const SWEEP_INTERVAL_MS = 100;
 
 /** One user's memory usage over all of its connections. Each connection has its own account. */
 export interface User {
   readonly owner: Owner;
   readonly usage: Usage;
   /** The user's accounts, including closed ones whose accepted requests are still pending. */
-  readonly holders: Set<PoolAccount>;
+  readonly accounts: Set<PoolAccount>;
   /**
    * The part of `usage` that was granted to uploads (large incoming requests). The code that
    * receives uploads updates this field; the pool only reads it.
    */
   uploadBytes: number;
-  /** The part of `uploadBytes` whose clients send slowly, or have stopped. */
+  /** The part of `otherUploadsBytes` whose clients send slowly, or have stopped. */
   slowUploadBytes: number;
 }
 
@@ -38,7 +38,7 @@ export interface PoolAccount {
   /** In order of arrival. */
   readonly waiting: Set<Waiter>;
   /** When the client last made progress in reading a reply or sending a request. */
-  readonly progressMs: number;
+  readonly lastProgressAtMs: number;
   evict(): void;
 }
 
@@ -56,7 +56,7 @@ export interface Waiter {
    * unless this returns true.
    */
   readonly keepsWaiting?: (() => boolean) | undefined;
-  sinceMs: number;
+  waitingSinceMs: number;
   /** Grants or refuses the memory, and removes the waiter from its account's queue. */
   settle(isGranted: boolean): void;
 }
@@ -76,14 +76,14 @@ export class Pool {
   readonly users: Map<string, User> = new Map();
   readonly #clock: Clock;
   readonly #blockedAccounts = new Set<PoolAccount>();
-  readonly #loanRecalls = new Set<() => void>();
+  readonly #loanRecallCallbacks = new Set<() => void>();
   /**
    * The usage of the user that holds the most memory. It may refer to the wrong user for a while,
-   * because only {@link add} and {@link makeRoom} update it.
+   * because only {@link addUsage} and {@link makeRoom} update it.
    */
   #largestUserUsage: Usage = new Usage();
   #isGrantScheduled = false;
-  #sweeper: Timer | null = null;
+  #sweepTimer: Timer | null = null;
 
   constructor(capacityBytes: number, clock: Clock) {
     this.capacityBytes = capacityBytes;
@@ -99,19 +99,19 @@ export class Pool {
   userOf(owner: Owner): User {
     let user = this.users.get(owner.name);
     if (user === undefined) {
-      user = { owner, usage: new Usage(), holders: new Set(), uploadBytes: 0, slowUploadBytes: 0 };
+      user = { owner, usage: new Usage(), accounts: new Set(), uploadBytes: 0, slowUploadBytes: 0 };
       this.users.set(owner.name, user);
     }
     return user;
   }
 
-  remove(account: PoolAccount): void {
-    const { owner, holders } = account.user;
+  removeAccount(account: PoolAccount): void {
+    const { owner, accounts } = account.user;
     this.#blockedAccounts.delete(account);
-    if (holders.delete(account) && holders.size === 0) this.users.delete(owner.name);
+    if (accounts.delete(account) && accounts.size === 0) this.users.delete(owner.name);
   }
 
-  add(account: PoolAccount, use: MemoryUse, bytes: number): void {
+  addUsage(account: PoolAccount, use: MemoryUse, bytes: number): void {
     account.user.usage.add(use, bytes);
     this.usage.add(use, bytes);
     if (account.user.usage.total > this.#largestUserUsage.total) {
@@ -122,22 +122,22 @@ export class Pool {
 
   fits(account: PoolAccount, need: MemoryNeed, freedBytes = 0): boolean {
     const { use, bytes, isEssential } = need;
-    const demand: Demand = {
+    const demand: MemoryRequest = {
       use,
       bytes,
       isEssential,
-      account: account.usage,
-      user: account.user.usage,
-      isSmallUser: this.#isSmallUser(account, need),
-      uploadBytes: otherUploadBytes(account.user, need),
+      accountUsage: account.usage,
+      userUsage: account.user.usage,
+      userHoldsLittle: this.#isSmallUser(account, need),
+      otherUploadsBytes: otherUploadBytes(account.user, need),
     };
-    return fits(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
+    return canGrant(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
   }
 
   /** Disconnects the largest connections of the largest user, until the pool is within its capacity. */
-  settleOverdraft(): void {
+  evictUntilWithinCapacity(): void {
     while (this.usage.total > this.capacityBytes) {
-      const victim = largest(largest(this.users.values())?.holders ?? []);
+      const victim = mostReclaimable(mostReclaimable(this.users.values())?.accounts ?? []);
       if (victim === null) return;
       victim.evict();
     }
@@ -154,7 +154,7 @@ export class Pool {
     // classed as slow and no longer block it (see `otherUploadBytes`).
     if ((otherUploadBytes(account.user, need) ?? 0) > 0) return false;
     if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
-    this.#largestUserUsage = largest(this.users.values())?.usage ?? this.#largestUserUsage;
+    this.#largestUserUsage = mostReclaimable(this.users.values())?.usage ?? this.#largestUserUsage;
     // Check whether `need` would fit if all other users' memory were freed. If not, the requester's
     // user is over its own share, and disconnecting other users would not help.
     const isBlockedByOthers = this.fits(account, need, this.usage.total - account.user.usage.total);
@@ -169,10 +169,10 @@ export class Pool {
   }
 
   /** Call when `account` has a new waiter. */
-  block(account: PoolAccount): void {
+  markBlocked(account: PoolAccount): void {
     this.#blockedAccounts.add(account);
     this.#recallLoans();
-    this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
+    this.#sweepTimer ??= this.#clock.after(SWEEP_INTERVAL_MS, () => this.#handleOverdueWaiters());
   }
 
   /**
@@ -181,17 +181,17 @@ export class Pool {
    */
   lend(recall: () => void): (() => void) | null {
     if (this.#blockedAccounts.size > 0) return null;
-    this.#loanRecalls.add(recall);
-    return () => void this.#loanRecalls.delete(recall);
+    this.#loanRecallCallbacks.add(recall);
+    return () => void this.#loanRecallCallbacks.delete(recall);
   }
 
   stop(): void {
-    this.#sweeper?.cancel();
-    this.#sweeper = null;
+    this.#sweepTimer?.cancel();
+    this.#sweepTimer = null;
   }
 
   #recallLoans(): void {
-    for (const recall of this.#loanRecalls) recall();
+    for (const recall of this.#loanRecallCallbacks) recall();
   }
 
   /**
@@ -213,11 +213,13 @@ export class Pool {
       // A client whose request waits for memory does not count as stalled.
       const bytes = replies + (account.waiting.size === 0 ? requests : 0);
       return (
-        account !== requester && bytes > ALLOWANCE_BYTES && account.progressMs <= stallCutoffMs
+        account !== requester &&
+        bytes > CONNECTION_ALLOWANCE_BYTES &&
+        account.lastProgressAtMs <= stallCutoffMs
       );
     };
     const largerUsers = [...users].filter(({ usage }) => usage.total >= requester.user.usage.total);
-    return largest(largerUsers.flatMap(({ holders }) => [...holders].filter(isStalled)));
+    return mostReclaimable(largerUsers.flatMap(({ accounts }) => [...accounts].filter(isStalled)));
   }
 
   /**
@@ -230,10 +232,10 @@ export class Pool {
     if (!this.#isSmallUser(requester, need) && this.fits(requester, need, this.usage.pending)) {
       return null;
     }
-    const user = largest(this.users.values());
+    const user = mostReclaimable(this.users.values());
     const holdsTwiceAsMuch =
-      (user?.usage.reclaimable ?? 0) >= 2 * (requester.user.usage.total + need.bytes);
-    return user !== null && holdsTwiceAsMuch ? largest(user.holders) : null;
+      (user?.usage.reclaimableBytes ?? 0) >= 2 * (requester.user.usage.total + need.bytes);
+    return user !== null && holdsTwiceAsMuch ? mostReclaimable(user.accounts) : null;
   }
 
   /** Deferred, because memory may be released in the middle of applying an entry. */
@@ -259,7 +261,7 @@ export class Pool {
         if (blockedUses.has(waiter.use) && !waiter.isEssential) continue;
         if (this.fits(account, waiter)) {
           waiter.settle(true);
-        } else if (waiter.sinceMs > overdueCutoffMs) {
+        } else if (waiter.waitingSinceMs > overdueCutoffMs) {
           blockedUses.add(waiter.use);
         } else if (this.makeRoom(account, waiter)) {
           waiter.settle(true);
@@ -274,16 +276,16 @@ export class Pool {
     }
   }
 
-  #sweep(): void {
+  #handleOverdueWaiters(): void {
     const nowMs = this.#clock.nowMs();
-    this.#sweeper = null;
+    this.#sweepTimer = null;
     this.#grant(nowMs - EVICT_AFTER_MS);
     for (const { waiting } of this.#blockedAccounts) {
       for (const waiter of waiting) {
-        if (waiter.sinceMs > nowMs - WAIT_MAX_MS) break;
+        if (waiter.waitingSinceMs > nowMs - WAIT_MAX_MS) break;
         if (waiter.keepsWaiting?.() === true) {
-          // The queue stays in the order of `sinceMs`.
-          waiter.sinceMs = nowMs;
+          // The queue stays in the order of `waitingSinceMs`.
+          waiter.waitingSinceMs = nowMs;
           waiting.delete(waiter);
           waiting.add(waiter);
         } else {
@@ -292,7 +294,7 @@ export class Pool {
       }
     }
     if (this.#blockedAccounts.size > 0) {
-      this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
+      this.#sweepTimer ??= this.#clock.after(SWEEP_INTERVAL_MS, () => this.#handleOverdueWaiters());
     }
   }
 }
@@ -307,10 +309,10 @@ function otherUploadBytes({ uploadBytes, slowUploadBytes }: User, need: MemoryNe
 }
 
 /** The user or account whose disconnection would free the most memory. Null if none would free any. */
-function largest<T extends { readonly usage: Usage }>(candidates: Iterable<T>): T | null {
+function mostReclaimable<T extends { readonly usage: Usage }>(candidates: Iterable<T>): T | null {
   let found: T | null = null;
   for (const candidate of candidates) {
-    if (candidate.usage.reclaimable > (found?.usage.reclaimable ?? 0)) found = candidate;
+    if (candidate.usage.reclaimableBytes > (found?.usage.reclaimableBytes ?? 0)) found = candidate;
   }
   return found;
 }

@@ -5,7 +5,7 @@ import type { Owner } from "./shares.ts";
  * On a full port, this many extra unauthenticated connections are allowed, so that an administrator
  * can still log in.
  */
-const SPARE_LOGINS = 8;
+const EXTRA_UNAUTHENTICATED_SLOTS = 8;
 
 /** An established connection of a client. */
 export interface PortClient {
@@ -56,11 +56,14 @@ export class PortClients {
     this.#clients.delete(client);
   }
 
-  /** A user loses its newest connection, because the older ones are more likely to hold leases and watches. */
+  /**
+   * A user loses its newest connection, because the older ones are more likely to hold leases and
+   * watches.
+   */
   #chooseVictim(added: PortClient): PortClient | undefined {
     const { unauthenticated, largestGroup } = this.#groupByUser();
     if (this.#clients.size - unauthenticated.length <= this.#connectionsMax) {
-      return unauthenticated.length > SPARE_LOGINS ? unauthenticated[0] : undefined;
+      return unauthenticated.length > EXTRA_UNAUTHENTICATED_SLOTS ? unauthenticated[0] : undefined;
     }
     const keepsAddedClient = added.owner().kind === "privileged" && largestGroup.at(-1) === added;
     return largestGroup.at(keepsAddedClient ? -2 : -1);

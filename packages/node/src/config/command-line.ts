@@ -54,42 +54,44 @@ export function readCommandLine(
     strict: false,
     allowPositionals: true,
   });
-  const { help, version, "check-config": check, ...flags } = values as RawSettings;
+  const { help, version, "check-config": checkConfigFlag, ...flags } = values as RawSettings;
   if (help === true) return { kind: "help" };
   if (version === true) return { kind: "version" };
-  const variables = readEnvironment(environment);
-  const { config: path, ...overrides } = { ...variables.settings, ...flags };
+  const fromEnvironment = readEnvironment(environment);
+  const { config: path, ...overrides } = { ...fromEnvironment.settings, ...flags };
   const file = path === undefined ? { settings: {}, fault: null } : readConfigFile(path);
-  const isVariable = (key: string): boolean =>
-    Object.hasOwn(variables.settings, key) && !Object.hasOwn(flags, key);
+  const isSetByEnvironment = (key: string): boolean =>
+    Object.hasOwn(fromEnvironment.settings, key) && !Object.hasOwn(flags, key);
   const faults: ConfigFault[] = [
     ...positionals.map((key) => ({
       key,
       problem: "is not a flag",
       remedy: "flags start with --; see quorated --help",
     })),
-    ...variables.faults,
+    ...fromEnvironment.faults,
     ...(file.fault === null ? [] : [file.fault]),
     // If the file could not be read, do not report missing settings: they may be in that file.
     ...collectFaults(overrides, file.settings).filter(
       ({ problem }) => file.fault === null || problem !== MISSING_PROBLEM,
     ),
-  ].map((fault) => (isVariable(fault.key) ? { ...fault, key: variableName(fault.key) } : fault));
+  ].map((fault) =>
+    isSetByEnvironment(fault.key) ? { ...fault, key: variableName(fault.key) } : fault,
+  );
   if (faults.length > 0) throw new ConfigError(faults);
   const config = parseNodeConfig(overrides, file.settings, memoryLimitBytes);
-  if (check === undefined) return { kind: "run", config };
+  if (checkConfigFlag === undefined) return { kind: "run", config };
   const sources = new Map([
     ...Object.keys(file.settings).map((key) => [key, String(path)] as const),
     ...Object.keys(overrides).map(
-      (key) => [key, isVariable(key) ? variableName(key) : `--${key}`] as const,
+      (key) => [key, isSetByEnvironment(key) ? variableName(key) : `--${key}`] as const,
     ),
   ]);
   return { kind: "check", config, sources };
 }
 
-function collectFaults(overrides: RawSettings, file: RawSettings): readonly ConfigFault[] {
+function collectFaults(overrides: RawSettings, fileSettings: RawSettings): readonly ConfigFault[] {
   try {
-    parseNodeConfig(overrides, file);
+    parseNodeConfig(overrides, fileSettings);
     return [];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

@@ -1,5 +1,5 @@
 import { visibleText } from "@quorate/wire/text";
-import { NO_HISTORY_LIMIT, STORE_LIMITS } from "../kv/state/store-limits.ts";
+import { NO_HISTORY_LIMIT, DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { SettingSources } from "./command-line.ts";
 import type { NodeConfig } from "./node-config.ts";
 import { SETTINGS } from "./settings.ts";
@@ -28,14 +28,15 @@ export function describeSettings(config: NodeConfig, sources: SettingSources): s
     .join("");
 }
 
-function defaultSource(key: string, { storeLimits = STORE_LIMITS }: NodeConfig): string {
-  const isLowered = key === "store-max-bytes" && storeLimits.maxBytes < STORE_LIMITS.maxBytes;
+function defaultSource(key: string, { storeLimits = DEFAULT_STORE_LIMITS }: NodeConfig): string {
+  const isLowered =
+    key === "store-max-bytes" && storeLimits.maxBytes < DEFAULT_STORE_LIMITS.maxBytes;
   if (isLowered) return "memory limit";
   return DERIVED.has(key) ? "initial-cluster" : "default";
 }
 
 function settingValues(config: NodeConfig): Partial<Record<keyof SettingValues, unknown>> {
-  const { security, storeLimits = STORE_LIMITS } = config;
+  const { security, storeLimits = DEFAULT_STORE_LIMITS } = config;
   return {
     ...config,
     ...storeLimits,

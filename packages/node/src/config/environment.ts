@@ -22,7 +22,8 @@ const BOOLEAN_BY_TEXT = new Map([
  * Matches the variables that Kubernetes sets in every pod for each service, such as
  * `NAME_SERVICE_HOST` and `NAME_PORT`.
  */
-const SERVICE_LINK = /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_\d+_[A-Z_]+)?)$/u;
+const KUBERNETES_SERVICE_VARIABLE =
+  /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_\d+_[A-Z_]+)?)$/u;
 
 /**
  * The name of the environment variable for a setting. `key` may also be `config`, the path of the
@@ -52,24 +53,26 @@ export function readEnvironment(environment: Environment): {
       .toLowerCase()
       .replaceAll("_", "-");
     if (variableName(key) === variable && (key === "config" || findSetting(key) !== undefined)) {
-      const isSwitch = findSetting(key)?.placeholder === null;
-      settings[key] = isSwitch ? (BOOLEAN_BY_TEXT.get(text.trim().toLowerCase()) ?? text) : text;
-    } else if (!isServiceLink(variable, environment)) {
-      faults.push(unknownVariable(variable, key));
+      const isBooleanSetting = findSetting(key)?.placeholder === null;
+      settings[key] = isBooleanSetting
+        ? (BOOLEAN_BY_TEXT.get(text.trim().toLowerCase()) ?? text)
+        : text;
+    } else if (!isKubernetesServiceVariable(variable, environment)) {
+      faults.push(unknownVariableFault(variable, key));
     }
   }
   return { settings, faults };
 }
 
-function isServiceLink(variable: string, environment: Environment): boolean {
-  const service = SERVICE_LINK.exec(variable)?.groups?.["service"];
+function isKubernetesServiceVariable(variable: string, environment: Environment): boolean {
+  const service = KUBERNETES_SERVICE_VARIABLE.exec(variable)?.groups?.["service"];
   return service !== undefined && environment[`${service}_SERVICE_HOST`] !== undefined;
 }
 
-function unknownVariable(variable: string, key: string): ConfigFault {
+function unknownVariableFault(variable: string, key: string): ConfigFault {
   const suggestion = key.startsWith("config")
     ? "config"
-    : (findSimilarSetting(key) ?? nearestSetting(key));
+    : (findSimilarSetting(key) ?? findMistypedSetting(key));
   return {
     key: variable,
     problem: `is not a known setting${suggestion === undefined ? "" : `; write ${variableName(suggestion)}`}`,
@@ -84,7 +87,7 @@ function unknownVariable(variable: string, key: string): ConfigFault {
  * Finds a setting that `key` may be a typo of: the two are the same except for at most two adjacent
  * letters.
  */
-function nearestSetting(key: string): string | undefined {
+function findMistypedSetting(key: string): string | undefined {
   return Object.keys(SETTINGS).find((setting) => {
     const minLength = Math.min(key.length, setting.length);
     let matchingLetters = 0;
@@ -92,9 +95,9 @@ function nearestSetting(key: string): string | undefined {
       matchingLetters += 1;
     }
     for (
-      let back = 1;
-      matchingLetters < minLength && key.at(-back) === setting.at(-back);
-      back += 1
+      let offsetFromEnd = 1;
+      matchingLetters < minLength && key.at(-offsetFromEnd) === setting.at(-offsetFromEnd);
+      offsetFromEnd += 1
     ) {
       matchingLetters += 1;
     }

@@ -16,12 +16,12 @@ export interface EtcdConfig {
   readonly etcdAdvertise?: string;
 }
 
-const SCHEME = /^https?:\/\//u;
+const HTTP_SCHEME_PREFIX = /^https?:\/\//u;
 const ALL_INTERFACES: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
 export function parseEtcdAdvertise(raw: unknown): Parsed<string> {
   const value = typeof raw === "string" ? raw.trim().replace(/\/$/u, "") : "";
-  const address = parseAddress(value.replace(SCHEME, ""));
+  const address = parseAddress(value.replace(HTTP_SCHEME_PREFIX, ""));
   const remedy = "an address such as db1.example.com:2379, or https://db1.example.com:2379";
   if (address === null) {
     return { kind: "fault", problem: `${show(raw)} is neither host:port nor one URL`, remedy };
@@ -32,7 +32,7 @@ export function parseEtcdAdvertise(raw: unknown): Parsed<string> {
   return { kind: "value", value };
 }
 
-export function etcdFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
+export function checkEtcdSettings(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
   if (raw["etcd-advertise"] === undefined || raw["etcd-listen"] !== undefined) return [];
   const problem = "has no effect without etcd-listen";
   return [{ key: "etcd-advertise", problem, remedy: "--etcd-listen 2379, or leave it out" }];
@@ -47,19 +47,22 @@ type Addresses = EtcdConfig & { readonly advertiseAddress: string };
 export function advertisedEtcdHost(config: Addresses): string | null {
   const { etcdListen, etcdAdvertise, advertiseAddress } = config;
   if (etcdListen === undefined) return null;
-  const etcdHost = parseAddress(etcdAdvertise?.replace(SCHEME, "") ?? etcdListen)?.host;
+  const etcdHost = parseAddress(etcdAdvertise?.replace(HTTP_SCHEME_PREFIX, "") ?? etcdListen)?.host;
   if (etcdHost !== undefined && !ALL_INTERFACES.has(etcdHost)) return etcdHost;
   return parseAddress(advertiseAddress)?.host ?? null;
 }
 
 /**
- * The URL to advertise to etcd's clients. `bound` supplies the port, which the system may have
+ * The URL to advertise to etcd's clients. `boundAddress` supplies the port, which the system may have
  * picked. An explicit scheme overrides `usesTls`, because a proxy may terminate TLS.
  */
-export function etcdClientUrl(config: Addresses, bound: Address, usesTls: boolean): string {
+export function etcdClientUrl(config: Addresses, boundAddress: Address, usesTls: boolean): string {
   const {
-    etcdAdvertise = formatAddress({ ...bound, host: advertisedEtcdHost(config) ?? bound.host }),
+    etcdAdvertise = formatAddress({
+      ...boundAddress,
+      host: advertisedEtcdHost(config) ?? boundAddress.host,
+    }),
   } = config;
-  if (SCHEME.test(etcdAdvertise)) return etcdAdvertise;
+  if (HTTP_SCHEME_PREFIX.test(etcdAdvertise)) return etcdAdvertise;
   return `${usesTls ? "https" : "http"}://${etcdAdvertise}`;
 }

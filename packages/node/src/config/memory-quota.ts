@@ -1,14 +1,14 @@
 import type { StoreLimits } from "../kv/state/store-limits.ts";
-import { STORE_LIMITS } from "../kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
 
 const MIB = 1024 * 1024;
 
 /*
- * The sizing rule: a node's peak memory stays below `BASE_BYTES` + `MEMORY_PER_QUOTA` * quota. See
- * docs/guides/sizing.md.
+ * The sizing rule: a node's peak memory stays below `BASE_MEMORY_BYTES` +
+ * `MEMORY_BYTES_PER_QUOTA_BYTE` * quota. See docs/guides/sizing.md.
  */
-const BASE_BYTES = 320 * MIB;
-const MEMORY_PER_QUOTA = 3;
+const BASE_MEMORY_BYTES = 320 * MIB;
+const MEMORY_BYTES_PER_QUOTA_BYTE = 3;
 
 const CLIENT_BUDGET_BASE_BYTES = 32 * MIB;
 const CLIENT_BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
@@ -17,7 +17,7 @@ const CLIENT_BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
  * The sizing rule holds only if keys with their values average at least this size, because each key
  * also has a fixed memory overhead.
  */
-const KEY_MIN_BYTES = 256;
+const MIN_AVERAGE_KEY_VALUE_BYTES = 256;
 
 /**
  * The lowest default quota. If the memory limit is too small for the sizing rule, the node still
@@ -26,7 +26,7 @@ const KEY_MIN_BYTES = 256;
 const QUOTA_MIN_BYTES = 8 * MIB;
 
 /** The smallest memory limit for which the rule holds. */
-const MEMORY_MIN_BYTES = BASE_BYTES + MEMORY_PER_QUOTA * QUOTA_MIN_BYTES;
+const MEMORY_MIN_BYTES = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_QUOTA_BYTE * QUOTA_MIN_BYTES;
 
 /** The limit of this process's cgroup (v1 or v2), or Infinity. */
 export function memoryLimitBytes(): number {
@@ -41,13 +41,19 @@ export function memoryLimitBytes(): number {
  * delete keys.
  */
 export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
-  if (limitBytes === Infinity) return { maxBytes: STORE_LIMITS.maxBytes };
-  const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / MEMORY_PER_QUOTA / MIB) * MIB;
-  const maxBytes = Math.min(STORE_LIMITS.maxBytes, Math.max(QUOTA_MIN_BYTES, fittingBytes));
+  if (limitBytes === Infinity) return { maxBytes: DEFAULT_STORE_LIMITS.maxBytes };
+  const largestFittingQuotaBytes =
+    Math.floor((limitBytes - BASE_MEMORY_BYTES) / MEMORY_BYTES_PER_QUOTA_BYTE / MIB) * MIB;
+  const maxBytes = Math.min(
+    DEFAULT_STORE_LIMITS.maxBytes,
+    Math.max(QUOTA_MIN_BYTES, largestFittingQuotaBytes),
+  );
   // Each key counts as at least `keyMinBytes` on average, so the quota also limits the number of
   // keys. If the memory could hold more than the highest default quota, lower `keyMinBytes` to
   // allow more keys.
-  const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
+  const keyMinBytes = Math.ceil(
+    (MIN_AVERAGE_KEY_VALUE_BYTES * maxBytes) / Math.max(maxBytes, largestFittingQuotaBytes),
+  );
   return { maxBytes, keyMinBytes };
 }
 
@@ -59,7 +65,9 @@ export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes
  */
 export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
   const spareBytes =
-    limitBytes === Infinity ? 0 : limitBytes - BASE_BYTES - MEMORY_PER_QUOTA * quotaBytes;
+    limitBytes === Infinity
+      ? 0
+      : limitBytes - BASE_MEMORY_BYTES - MEMORY_BYTES_PER_QUOTA_BYTE * quotaBytes;
   const extraBytes = Math.min(CLIENT_BUDGET_EXTRA_MAX_BYTES, Math.max(0, spareBytes) / 2);
   return Math.floor((CLIENT_BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;
 }
@@ -75,12 +83,12 @@ export function heapGrowthPercent(limitBytes: number): number {
 
 /** What to log at startup about a node's memory limit. Null if it does not affect the node. */
 export function memoryNotice(
-  { storeLimits = STORE_LIMITS }: { readonly storeLimits?: StoreLimits },
+  { storeLimits = DEFAULT_STORE_LIMITS }: { readonly storeLimits?: StoreLimits },
   limitBytes: number,
 ): { readonly level: "info" | "warn"; readonly text: string } | null {
   const { maxBytes, keyMinBytes } = storeLimits;
   const mib = (bytes: number): string => `${Math.ceil(bytes / MIB)} MiB`;
-  const neededBytes = BASE_BYTES + MEMORY_PER_QUOTA * maxBytes;
+  const neededBytes = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_QUOTA_BYTE * maxBytes;
   if (neededBytes > limitBytes) {
     const remedy = limitBytes < MEMORY_MIN_BYTES ? "" : ", or lower --store-max-bytes";
     const text =
@@ -88,7 +96,7 @@ export function memoryNotice(
       `but its limit is ${mib(limitBytes)}: raise the limit${remedy}`;
     return { level: "warn", text };
   }
-  if (keyMinBytes === undefined || maxBytes === STORE_LIMITS.maxBytes) return null;
+  if (keyMinBytes === undefined || maxBytes === DEFAULT_STORE_LIMITS.maxBytes) return null;
   const text = `the store's quota is ${mib(maxBytes)}, to fit the memory limit of ${mib(limitBytes)}; --store-max-bytes overrides it`;
   return { level: "info", text };
 }

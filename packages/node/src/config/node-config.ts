@@ -1,8 +1,8 @@
 import { SLOW } from "@quorate/wire";
-import { STORE_LIMITS } from "../kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
-import { etcdFaults } from "./etcd-config.ts";
+import { checkEtcdSettings } from "./etcd-config.ts";
 import { defaultQuotaFor } from "./memory-quota.ts";
 import { show } from "./parsed.ts";
 import { securityFaults, buildSecurityConfig, isSecurityConfig } from "./security-config.ts";
@@ -20,7 +20,7 @@ export type RawSettings = Readonly<Record<string, unknown>>;
 /** The problem that is reported for a missing required setting. */
 export const MISSING_PROBLEM = "is missing";
 
-const REQUIRED = ["name", "data-dir", "cluster-id", "initial-cluster"];
+const REQUIRED_SETTINGS = ["name", "data-dir", "cluster-id", "initial-cluster"];
 
 /**
  * Validates the settings from the command line and the configuration file. Flags override the file.
@@ -42,7 +42,8 @@ export function parseNodeConfig(
   const raw = { ...file, ...flags };
   const values = parseValues(raw, faults);
   for (const { flag: key, placeholder, description } of Object.values(SETTINGS)) {
-    const isOptional = !REQUIRED.includes(key) || (key === "name" && values.autoJoin === true);
+    const isOptional =
+      !REQUIRED_SETTINGS.includes(key) || (key === "name" && values.autoJoin === true);
     if (isOptional || Object.hasOwn(raw, key)) continue;
     faults.push({
       key,
@@ -51,9 +52,9 @@ export function parseNodeConfig(
     });
   }
   faults.push(...timingFaults(values), ...checkStartMode(values));
-  faults.push(...securityFaults(raw), ...etcdFaults(raw));
+  faults.push(...securityFaults(raw), ...checkEtcdSettings(raw));
   if (faults.length > 0) throw new ConfigError(faults);
-  return assemble(values, memoryLimitBytes);
+  return buildNodeConfig(values, memoryLimitBytes);
 }
 
 function unknownKeys(flags: RawSettings, file: RawSettings): ConfigFault[] {
@@ -115,7 +116,7 @@ function timingFaults(values: Values): ConfigFault[] {
   return faults;
 }
 
-function assemble(explicitValues: Values, memoryLimitBytes: number): NodeConfig {
+function buildNodeConfig(explicitValues: Values, memoryLimitBytes: number): NodeConfig {
   const { nodeId = "", initialCluster = [], advertiseAddress = "" } = explicitValues;
   const ownAddress =
     nodeId === "" ? "" : (ownAddressIn(initialCluster, nodeId) ?? advertiseAddress);
@@ -144,9 +145,11 @@ function assemble(explicitValues: Values, memoryLimitBytes: number): NodeConfig 
 /** The fields that may be empty with `auto-join`, because the node works them out at startup. */
 const DISCOVERED_FIELDS = ["nodeId", "listenAddress", "advertiseAddress"];
 
-function isLimits(value: unknown): boolean {
+function isStoreLimits(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  return Object.keys(STORE_LIMITS).every((name) => WHOLE_NUMBER[0](Reflect.get(value, name)));
+  return Object.keys(DEFAULT_STORE_LIMITS).every((name) =>
+    WHOLE_NUMBER[0](Reflect.get(value, name)),
+  );
 }
 
 function orAbsent([isValid, expected]: Check): Check {
@@ -157,19 +160,20 @@ function orNull([isValid, expected]: Check): Check {
   return [(value) => value === null || isValid(value), `${expected}, or null`];
 }
 
-const GROUP_CHECKS: [string, Check][] = [
-  ["storeLimits", orAbsent([isLimits, "an object of numbers"])],
+const NESTED_OBJECT_CHECKS: [string, Check][] = [
+  ["storeLimits", orAbsent([isStoreLimits, "an object of numbers"])],
   ["security", orAbsent([isSecurityConfig, "what parseNodeConfig makes of the TLS settings"])],
 ];
 
 /**
- * The check for each field of a `NodeConfig`, in the order in which `assemble` creates the fields.
- * The nested objects `storeLimits` and `security` are each checked as a whole, by `GROUP_CHECKS`.
- * Every setting in `storeLimits` adds those same two entries, and the map keeps one copy of each.
+ * The check for each field of a `NodeConfig`, in the order in which `buildNodeConfig` creates the
+ * fields. The nested objects `storeLimits` and `security` are each checked as a whole, by
+ * `NESTED_OBJECT_CHECKS`. Every setting in `storeLimits` adds those same two entries, and the map
+ * keeps one copy of each.
  */
-const CHECKS = new Map(
+const FIELD_CHECKS = new Map(
   Object.values(SETTINGS).flatMap(({ field, group, presence, check, default: value }) => {
-    if (group === "storeLimits") return GROUP_CHECKS;
+    if (group === "storeLimits") return NESTED_OBJECT_CHECKS;
     if (group === "security" || check === undefined) return [];
     const valueCheck = value === null ? orNull(check) : check;
     return [[field, presence === "required" ? valueCheck : orAbsent(valueCheck)]];
@@ -192,7 +196,7 @@ export function checkNodeConfig(config: NodeConfig): void {
     ]);
   }
   const faults: ConfigFault[] = [];
-  for (const [key, [isValid, expected]] of CHECKS) {
+  for (const [key, [isValid, expected]] of FIELD_CHECKS) {
     const value = config[key as keyof NodeConfig];
     if (isValid(value)) continue;
     if (value === "" && config.autoJoin === true && DISCOVERED_FIELDS.includes(key)) continue;

@@ -41,11 +41,11 @@ export interface SecurityValues {
   readonly isSecure: boolean;
 }
 
-const EXTERNAL_REQUIRED = ["tls-cert", "tls-key", "tls-ca"] as const;
-const EXTERNAL = [...EXTERNAL_REQUIRED, "tls-crl"] as const;
+const REQUIRED_EXTERNAL_CA_SETTINGS = ["tls-cert", "tls-key", "tls-ca"] as const;
+const EXTERNAL_CA_SETTINGS = [...REQUIRED_EXTERNAL_CA_SETTINGS, "tls-crl"] as const;
 
 /** The settings that name a file. In a configuration file they are relative to that file. */
-export const TLS_FILE_SETTINGS: readonly string[] = ["cluster-key", ...EXTERNAL];
+export const TLS_FILE_SETTINGS: readonly string[] = ["cluster-key", ...EXTERNAL_CA_SETTINGS];
 
 /** Whether a certificate can hold `name`: an IP address, or an ASCII host name such as `*.example`. */
 export function isCertificateHost(name: string): boolean {
@@ -73,19 +73,23 @@ export function parseTlsNames(raw: unknown): Parsed<readonly string[]> {
 /** Reports invalid combinations of TLS settings. `raw` has every setting, valid or not. */
 export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
   const has = (key: string): boolean => Object.hasOwn(raw, key);
-  const external = EXTERNAL.filter(has);
+  const givenExternalCaSettings = EXTERNAL_CA_SETTINGS.filter(has);
   if (has("cluster-key")) {
     const remedy = "either cluster-key, or tls-cert, tls-key and tls-ca";
-    return external.map((key) => ({ key, problem: "cannot be set with cluster-key", remedy }));
+    return givenExternalCaSettings.map((key) => ({
+      key,
+      problem: "cannot be set with cluster-key",
+      remedy,
+    }));
   }
   const faults: ConfigFault[] = [];
   if (has("tls-names")) {
     const remedy = "remove it; with tls-cert, the names are in your certificate";
     faults.push({ key: "tls-names", problem: "has no effect without cluster-key", remedy });
   }
-  if (external.length > 0) {
-    const problem = `is required with ${external.join(" and ")}`;
-    const missing = EXTERNAL_REQUIRED.filter((key) => !has(key));
+  if (givenExternalCaSettings.length > 0) {
+    const problem = `is required with ${givenExternalCaSettings.join(" and ")}`;
+    const missing = REQUIRED_EXTERNAL_CA_SETTINGS.filter((key) => !has(key));
     faults.push(...missing.map((key) => ({ key, problem, remedy: `--${key} FILE` })));
   } else if (raw["secure"] === true) {
     faults.push({

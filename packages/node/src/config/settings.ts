@@ -1,7 +1,7 @@
 import type { ClusterId, NodeId } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { SNAPSHOT_LOG_DEFAULT_BYTES } from "../driver/snapshot-taker.ts";
-import { STORE_LIMITS } from "../kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { StoreLimits } from "../kv/state/store-limits.ts";
 import { RAFT_DEFAULTS } from "../raft/index.ts";
 import type { EtcdConfig } from "./etcd-config.ts";
@@ -97,7 +97,7 @@ export interface NodeConfig extends EtcdConfig {
    * catch up from them.
    */
   readonly trailingEntries: number;
-  /** Default: {@link STORE_LIMITS}. */
+  /** Default: {@link DEFAULT_STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
   /** Absent: the node has no certificate, and speaks only plaintext. */
   readonly security?: SecurityConfig;
@@ -126,14 +126,14 @@ type FieldWithoutDefault =
 /** The configuration with all defaults filled in. See {@link withDefaults}. */
 export type EffectiveConfig = Partial<NodeConfig> & Required<Omit<NodeConfig, FieldWithoutDefault>>;
 
-type Group = "storeLimits" | "security";
+type NestedConfigKey = "storeLimits" | "security";
 
 /**
  * One field for each setting. It is a `NodeConfig` whose nested `storeLimits` and `security`
  * settings are moved to the top level.
  */
 export type SettingValues = Required<
-  Omit<NodeConfig, Group> & Omit<StoreLimits, "keyMinBytes"> & SecurityValues
+  Omit<NodeConfig, NestedConfigKey> & Omit<StoreLimits, "keyMinBytes"> & SecurityValues
 >;
 
 interface SettingSpec<T> extends ValueType<T> {
@@ -143,7 +143,7 @@ interface SettingSpec<T> extends ValueType<T> {
   readonly help: string;
   readonly default?: T;
   /** The nested object of `NodeConfig` that holds the field. Absent for a top-level field. */
-  readonly group?: Group;
+  readonly group?: NestedConfigKey;
   /**
    * Whether the field is always present in a `NodeConfig`.
    * - `filled`: `parseNodeConfig` sets the field even if the user did not give the setting.
@@ -164,7 +164,7 @@ type SettingSpecs = {
 const MIB = 1024 * 1024;
 
 /** All settings by field, in the order of the help. */
-const SPECS: SettingSpecs = {
+const SETTING_SPECS: SettingSpecs = {
   nodeId: {
     flag: "name",
     help: "name of this node; unique in its cluster",
@@ -349,14 +349,14 @@ const SPECS: SettingSpecs = {
     flag: "store-max-bytes",
     help: "store size that stops puts (default %s, less in a container)",
     ...wholeNumber("bytes", 65_536, 2 ** 40),
-    default: STORE_LIMITS.maxBytes,
+    default: DEFAULT_STORE_LIMITS.maxBytes,
     group: "storeLimits",
   },
   historyRevisions: {
     flag: "history-revisions",
     help: "keep this many revisions, if they have room (default %s)",
     ...wholeNumber("revisions", 1, 100_000_000),
-    default: STORE_LIMITS.historyRevisions,
+    default: DEFAULT_STORE_LIMITS.historyRevisions,
     group: "storeLimits",
     presence: "filled",
   },
@@ -364,7 +364,7 @@ const SPECS: SettingSpecs = {
     flag: "history-ms",
     help: "keep history this long, if it has room (default %s)",
     ...wholeNumber("milliseconds", 0, 2 ** 40),
-    default: STORE_LIMITS.historyMs,
+    default: DEFAULT_STORE_LIMITS.historyMs,
     group: "storeLimits",
     presence: "filled",
   },
@@ -372,7 +372,7 @@ const SPECS: SettingSpecs = {
     flag: "history-bytes",
     help: "compact history early above this size (default: keys + 64 MiB)",
     ...wholeNumber("bytes", 4096, 2 ** 40),
-    default: STORE_LIMITS.historyBytes,
+    default: DEFAULT_STORE_LIMITS.historyBytes,
     group: "storeLimits",
     presence: "filled",
   },
@@ -425,8 +425,8 @@ export interface Setting extends SettingSpec<unknown> {
 
 /** All settings by flag. */
 export const SETTINGS: Readonly<Record<string, Setting>> = Object.fromEntries(
-  (Object.keys(SPECS) as (keyof SettingSpecs)[]).map((field) => {
-    const spec = SPECS[field];
+  (Object.keys(SETTING_SPECS) as (keyof SettingSpecs)[]).map((field) => {
+    const spec = SETTING_SPECS[field];
     return [spec.flag, { ...spec, field, description: spec.help.replace("%s", defaultText(spec)) }];
   }),
 );
@@ -441,12 +441,12 @@ function defaultText({ placeholder, default: value }: SettingSpec<unknown>): str
 export function withDefaults(config: Partial<NodeConfig>): EffectiveConfig {
   // The caller's `config` may have getters or inherited fields, which a spread would skip. So each
   // field is also read explicitly.
-  const { security, storeLimits = STORE_LIMITS } = config;
-  const filled: Record<string, unknown> = { ...config, security, storeLimits };
+  const { security, storeLimits = DEFAULT_STORE_LIMITS } = config;
+  const effectiveConfig: Record<string, unknown> = { ...config, security, storeLimits };
   for (const { field, group, default: value } of Object.values(SETTINGS)) {
-    if (group === undefined) filled[field] = config[field as keyof NodeConfig] ?? value;
+    if (group === undefined) effectiveConfig[field] = config[field as keyof NodeConfig] ?? value;
   }
-  return filled as EffectiveConfig;
+  return effectiveConfig as EffectiveConfig;
 }
 
 export function findSetting(flag: string): Setting | undefined {

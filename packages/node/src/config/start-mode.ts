@@ -8,7 +8,7 @@ import type { SettingValues } from "./settings.ts";
  * The longest node name with `auto-join`. Joining appends a suffix of 7 characters to form the
  * member id, which may have at most 64.
  */
-const AUTO_JOIN_NAME_MAX = 57;
+const AUTO_JOIN_NAME_MAX_LENGTH = 57;
 
 type Values = Partial<SettingValues>;
 
@@ -45,14 +45,14 @@ function checkNodeIsListed(values: Values): ConfigFault[] {
   const { nodeId: name, advertiseAddress: advertise, initialCluster: members } = values;
   if (name === undefined || members === undefined) return [];
   if (members.some(({ id }) => id === name)) return [];
-  const isAuto = values.autoJoin === true;
-  if (isAuto && (advertise ?? ownAddressIn(members, name)) !== null) return [];
+  const isAutoJoin = values.autoJoin === true;
+  if (isAutoJoin && (advertise ?? ownAddressIn(members, name)) !== null) return [];
   const advice = `add ${name}=host:port, or set name to one of ${members.map(({ id }) => id).join(", ")}`;
   return [
     {
       key: "initial-cluster",
       problem: `does not include this node, ${show(name)}`,
-      remedy: isAuto ? `--advertise HOST:PORT for a new member; or ${advice}` : advice,
+      remedy: isAutoJoin ? `--advertise HOST:PORT for a new member; or ${advice}` : advice,
     },
   ];
 }
@@ -78,14 +78,14 @@ function checkNameLengths(values: Values): ConfigFault[] {
   if (values.autoJoin !== true) return [];
   const { nodeId: name, initialCluster: members = [] } = values;
   const overlongName = [name ?? "", ...members.map(({ id }) => id)].find(
-    (candidate) => candidate.length > AUTO_JOIN_NAME_MAX,
+    (candidate) => candidate.length > AUTO_JOIN_NAME_MAX_LENGTH,
   );
   if (overlongName === undefined) return [];
   return [
     {
       key: overlongName === name ? "name" : "initial-cluster",
       problem: `${show(overlongName)} is too long a name for auto-join, which adds a suffix to it`,
-      remedy: `at most ${AUTO_JOIN_NAME_MAX} characters`,
+      remedy: `at most ${AUTO_JOIN_NAME_MAX_LENGTH} characters`,
     },
   ];
 }

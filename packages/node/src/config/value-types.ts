@@ -49,7 +49,7 @@ export const POSITIVE: Check = [
 
 /** Strips surrounding whitespace, including the CR from a script that was saved on Windows. */
 const trimmed = (raw: unknown): string => (typeof raw === "string" ? raw.trim() : "");
-const valid = <T>(value: T): Parsed<T> => ({ kind: "value", value });
+const parseSuccess = <T>(value: T): Parsed<T> => ({ kind: "value", value });
 
 function parseFailure(raw: unknown, problem: string, remedy: string): Parsed<never> {
   return { kind: "fault", problem: `${show(raw)} ${problem}`, remedy };
@@ -59,7 +59,7 @@ function parseFailure(raw: unknown, problem: string, remedy: string): Parsed<nev
  * A string setting. A value that is set in code must already be in its parsed form: "n1" is valid,
  * but " n1" is not.
  */
-function exactText(
+function canonicalString(
   placeholder: string,
   expected: string,
   parse: (raw: unknown) => Parsed<string>,
@@ -73,9 +73,9 @@ function exactText(
 
 export function identifier(placeholder: string, example: string): ValueType<string> {
   const problem = "is not 1 to 64 characters (A-Z a-z 0-9 . _ -), starting with a letter or digit";
-  return exactText(placeholder, "a name like n1", (raw) =>
+  return canonicalString(placeholder, "a name like n1", (raw) =>
     isName(trimmed(raw))
-      ? valid(trimmed(raw))
+      ? parseSuccess(trimmed(raw))
       : parseFailure(raw, problem, `a name such as ${example}`),
   );
 }
@@ -84,21 +84,21 @@ export const ADDRESS: ValueType<string> = {
   placeholder: "HOST:PORT",
   parse: (raw) =>
     isAddress(trimmed(raw))
-      ? valid(trimmed(raw))
+      ? parseSuccess(trimmed(raw))
       : parseFailure(raw, "is not host:port", "an address such as 127.0.0.1:7001 or [::1]:7001"),
   check: [isAddress, "host:port"],
 };
 
-export function portOrAddress(example: number): ValueType<string> {
-  return exactText("[HOST:]PORT", "host:port, or a port as a string", (raw) => {
+export function portOrAddress(examplePort: number): ValueType<string> {
+  return canonicalString("[HOST:]PORT", "host:port, or a port as a string", (raw) => {
     const value = typeof raw === "number" ? String(raw) : trimmed(raw);
-    if (isAddress(/^\d+$/u.test(value) ? `localhost:${value}` : value)) return valid(value);
-    const remedy = `${example} for the host that the node listens on, or an address such as 0.0.0.0:${example}`;
+    if (isAddress(/^\d+$/u.test(value) ? `localhost:${value}` : value)) return parseSuccess(value);
+    const remedy = `${examplePort} for the host that the node listens on, or an address such as 0.0.0.0:${examplePort}`;
     return parseFailure(raw, "is neither a port nor host:port", remedy);
   });
 }
 
-export const ADDRESS_OR_URL: ValueType<string> = exactText(
+export const ADDRESS_OR_URL: ValueType<string> = canonicalString(
   "HOST:PORT",
   "host:port, or a URL without a path",
   parseEtcdAdvertise,
@@ -122,7 +122,7 @@ export const FILE: ValueType<string> = {
       return parseFailure(raw, "is not a path", "the path of a file or directory");
     }
     const value = expandHome(raw, homedir, existsSync);
-    if (!/^[~$]/u.test(value) || existsSync(value)) return valid(resolve(value));
+    if (!/^[~$]/u.test(value) || existsSync(value)) return parseSuccess(resolve(value));
     const remedy = `the full path, or ${show(`./${raw}`)} if that is really its name`;
     return parseFailure(raw, "begins with something that only a shell expands", remedy);
   },
@@ -152,7 +152,7 @@ export function wholeNumber(unit: string, min: number, max: number): ValueType<n
     parse: (raw) => {
       const isNumberOrString = typeof raw === "number" || typeof raw === "string";
       const value = isNumberOrString ? parseWholeNumber(String(raw)) : null;
-      if (value !== null && value >= min && value <= max) return valid(value);
+      if (value !== null && value >= min && value <= max) return parseSuccess(value);
       const range = `from ${min} to ${max}`;
       return parseFailure(raw, `is not a whole number of ${unit} ${range}`, `a number ${range}`);
     },
@@ -168,7 +168,7 @@ export const SWITCH: ValueType<boolean> & { readonly default: false } = {
   default: false,
   parse: (raw) =>
     typeof raw === "boolean"
-      ? valid(raw)
+      ? parseSuccess(raw)
       : parseFailure(raw, "is neither true nor false", "true or false"),
   check: [(value) => typeof value === "boolean", "true or false"],
 };
@@ -179,7 +179,7 @@ export const LOG_LEVEL: ValueType<LogLevel> = {
     const level = LOG_LEVELS.find((candidate) => candidate === trimmed(raw));
     return level === undefined
       ? parseFailure(raw, "is not a log level", LOG_LEVELS.join(", "))
-      : valid(level);
+      : parseSuccess(level);
   },
   check: [(value) => LOG_LEVELS.some((level) => level === value), LOG_LEVELS.join(", ")],
 };

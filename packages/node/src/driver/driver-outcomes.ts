@@ -124,5 +124,5 @@ export interface DriverObserver<Result = unknown> {
    */
   onSnapshotRejected?(name: SnapshotName, failure: string): void;
   onPeerConnected?(peer: NodeId): void;
-  onPeerDown?(peer: NodeId, refused: boolean): void;
+  onPeerDown?(peer: NodeId, wasConnectionRefused: boolean): void;
 }

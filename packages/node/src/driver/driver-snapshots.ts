@@ -16,12 +16,12 @@ export interface DriverSnapshotsOptions {
   readonly core: RaftCore;
   readonly store: SnapshotStore;
   /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
-  readonly room?: SnapshotDiskSpace | undefined;
+  readonly diskSpace?: SnapshotDiskSpace | undefined;
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
   readonly random: Random;
   /** Bytes of applied entries that trigger a snapshot. A large state raises this threshold. */
-  readonly logBytes: number;
+  readonly triggerLogBytes: number;
   readonly sendBytesPerSecond: number;
   readonly chunkMaxBytes: number;
   readonly resendTicks: number;
@@ -67,12 +67,12 @@ export class DriverSnapshots {
    */
   #lastRejection: { readonly failure: string; readonly clearAtIndex: LogIndex } | null = null;
 
-  /** `stored`: the snapshot that the recovered log follows. */
-  constructor(options: DriverSnapshotsOptions, stored: SnapshotPoint) {
+  /** `storedPoint`: the snapshot that the recovered log follows. */
+  constructor(options: DriverSnapshotsOptions, storedPoint: SnapshotPoint) {
     const { nodeId, core, store, clock, observer } = options;
     this.#options = options;
-    this.#storedPoint = stored;
-    this.#storedBytes = this.#readSize();
+    this.#storedPoint = storedPoint;
+    this.#storedBytes = this.#readStoredSnapshotSize();
     this.#restorer = new SnapshotRestorer(options);
     this.#sender = new SnapshotSender(
       {
@@ -87,22 +87,22 @@ export class DriverSnapshots {
         wouldCompact: (index) => core.wouldCompact(index),
         onSending: (to, name, totalBytes) => observer.onSnapshotSending?.(to, name, totalBytes),
       },
-      stored,
+      storedPoint,
     );
     this.#taker = new SnapshotTaker({
-      room: options.room,
+      diskSpace: options.diskSpace,
       store,
       stateMachine: options.stateMachine,
       clock,
       random: options.random,
-      logBytes: options.logBytes,
+      logBytes: options.triggerLogBytes,
       snapshotBytes: () => this.#storedBytes,
       catchUpSnapshotBytes: () => this.#sender.catchUpSnapshotBytes,
       onTaken: (name, work) => this.#onTaken(name, work),
-      onRejected: (name, reason) => this.#reject(null, name, reason),
+      onRejected: (name, reason) => this.#reportRejection(null, name, reason),
     });
     this.#receiver = new SnapshotChunkReceiver({
-      room: options.room,
+      diskSpace: options.diskSpace,
       store,
       stateMachine: options.stateMachine,
       onStored: (chunk, nextOffset) => {
@@ -115,7 +115,7 @@ export class DriverSnapshots {
         return isInstalled;
       },
       onDamaged: (from, name) => observer.onSnapshotDamaged?.(from, name),
-      onRejected: (from, name, reason) => this.#reject(from, name, reason),
+      onRejected: (from, name, reason) => this.#reportRejection(from, name, reason),
     });
   }
 
@@ -142,13 +142,13 @@ export class DriverSnapshots {
 
   /**
    * Whether the log may grow no further for now. While a snapshot is being written, the log may
-   * grow only by `releasedBytes`. That allowance rises as the snapshot progresses. A further
+   * grow only by `allowedSoFarBytes`. That allowance rises as the snapshot progresses. A further
    * `LOG_RESERVE_BYTES` is kept for clients that write little. The log is full when both are used
    * up.
    */
   get isLogFull(): boolean {
     const growth = this.logGrowth;
-    return growth !== null && growth.appliedBytes >= growth.releasedBytes + LOG_RESERVE_BYTES;
+    return growth !== null && growth.appliedBytes >= growth.allowedSoFarBytes + LOG_RESERVE_BYTES;
   }
 
   /** Loads the stored snapshot at startup. `done` may be called synchronously. */
@@ -171,13 +171,13 @@ export class DriverSnapshots {
     }
     for (const chunk of output.snapshotChunks) this.#receiver.handleChunk(chunk);
     for (const peer of output.snapshotsToSend) this.#sender.request(peer, view);
-    for (const ack of output.snapshotAcks) this.#sender.acknowledged(ack);
+    for (const ack of output.snapshotAcks) this.#sender.onChunkAcknowledged(ack);
   }
 
   /** Call with the core's state after each step. */
   observe(view: RaftView): void {
     this.#sender.observe(view);
-    this.#receiver.committed(view.commitIndex);
+    this.#receiver.abandonIfCommitted(view.commitIndex);
     if (view.commitIndex >= (this.#lastRejection?.clearAtIndex ?? Infinity)) {
       this.#lastRejection = null;
     }
@@ -187,7 +187,7 @@ export class DriverSnapshots {
   onSnapshotDurable(point: SnapshotPoint, view: RaftView): void {
     this.#storedPoint = point;
     this.#lastRejection = null;
-    this.#storedBytes = this.#readSize();
+    this.#storedBytes = this.#readStoredSnapshotSize();
     this.#sender.onSnapshotDurable(point, view);
     if (this.#pendingInstall?.lastIncludedIndex === point.lastIncludedIndex) this.#install(point);
   }
@@ -198,7 +198,7 @@ export class DriverSnapshots {
   }
 
   applied(entry: LogEntry): void {
-    this.#taker.applied(entry);
+    this.#taker.onEntryApplied(entry);
   }
 
   /** Call after each batch of applied entries. */
@@ -253,7 +253,7 @@ export class DriverSnapshots {
   }
 
   #onTaken(name: SnapshotName, work: SnapshotWork): boolean {
-    const { core, observer, onInput, room: diskSpace } = this.#options;
+    const { core, observer, onInput, diskSpace } = this.#options;
     if (core.snapshotTaken(name.lastIncludedIndex, diskSpace?.keepsTrailing) === null) return false;
     observer.onSnapshotTaken?.(name, work);
     onInput();
@@ -261,7 +261,7 @@ export class DriverSnapshots {
   }
 
   /** `from` is null for this node's own snapshot. */
-  #reject(from: NodeId | null, name: SnapshotName, reason: string): void {
+  #reportRejection(from: NodeId | null, name: SnapshotName, reason: string): void {
     const index = name.lastIncludedIndex;
     const snapshotLabel = from === null ? "its snapshot" : `the snapshot from ${from}`;
     const failure = `${snapshotLabel} at index ${index} failed its check (${reason})`;
@@ -275,13 +275,13 @@ export class DriverSnapshots {
     const { observer, onRestored } = this.#options;
     this.#restorer.start(point.lastIncludedIndex, INSTALL_CHUNK_BYTES, (name, work) => {
       this.#pendingInstall = null;
-      this.#receiver.installed();
+      this.#receiver.onInstalled();
       onRestored(point);
       observer.onSnapshotInstalled?.(name, work);
     });
   }
 
-  #readSize(): number {
+  #readStoredSnapshotSize(): number {
     const reader = this.#options.store.open();
     reader?.close();
     return reader?.totalBytes ?? 0;

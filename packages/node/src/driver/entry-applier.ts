@@ -1,6 +1,6 @@
 import type { LogEntry, LogIndex, NodeId } from "@quorate/wire";
 import type { StateMachine } from "../ports/state-machine.ts";
-import { TURN_WORK } from "../ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../ports/work.ts";
 import { assert } from "../raft/index.ts";
 import type { DriverObserver } from "./driver-outcomes.ts";
 import type { PendingProposals } from "./pending-proposals.ts";
@@ -27,7 +27,7 @@ const NO_ENTRIES: readonly LogEntry[] = [];
  */
 export class EntryApplier<Result> {
   /** While true, committed entries are added to the backlog without being applied. */
-  isDelayed = false;
+  isPaused = false;
   readonly #options: EntryApplierOptions<Result>;
   #lastApplied: LogIndex;
   #backlog = NO_ENTRIES;
@@ -53,24 +53,24 @@ export class EntryApplier<Result> {
     return this.#backlog.length > 0;
   }
 
-  get needsTurn(): boolean {
-    return this.hasBacklog && !this.isDelayed;
+  get canApplyBacklog(): boolean {
+    return this.hasBacklog && !this.isPaused;
   }
 
   /** Applies the backlog and then `committed`, as far as one event loop iteration allows. */
   applyTurn(committed: readonly LogEntry[], leaderId: NodeId | null): void {
     const { stateMachine, observer } = this.#options;
     const entries = this.hasBacklog ? this.#backlog.concat(committed) : committed;
-    const workLimit = (stateMachine.work ?? 0) + TURN_WORK;
-    let count = 0;
-    for (let entry = entries[0]; entry !== undefined; entry = entries[count]) {
+    const workLimit = (stateMachine.work ?? 0) + WORK_BUDGET_PER_TURN;
+    let appliedCount = 0;
+    for (let entry = entries[0]; entry !== undefined; entry = entries[appliedCount]) {
       if ((stateMachine.work ?? 0) >= workLimit) break;
-      if (this.isDelayed) break;
+      if (this.isPaused) break;
       if (entry.kind === "command" && stateMachine.prepare?.(entry) === true) continue;
       this.#apply(entry, leaderId);
-      count += 1;
+      appliedCount += 1;
     }
-    this.#backlog = count === entries.length ? NO_ENTRIES : entries.slice(count);
+    this.#backlog = appliedCount === entries.length ? NO_ENTRIES : entries.slice(appliedCount);
     if (stateMachine.isMidEntry === true) observer.onAppliedPart?.();
   }
 
@@ -78,8 +78,8 @@ export class EntryApplier<Result> {
   supersededBySnapshot(index: LogIndex, leaderId: NodeId | null): void {
     this.#backlog = NO_ENTRIES;
     this.#awaitsSnapshot = true;
-    this.#options.proposals.overtaken(index, leaderId);
-    this.#options.memberChanges.overtaken(index, leaderId);
+    this.#options.proposals.onSnapshotInstalled(index, leaderId);
+    this.#options.memberChanges.onSnapshotInstalled(index, leaderId);
   }
 
   /** The state machine has been restored to `index`. */
@@ -106,8 +106,8 @@ export class EntryApplier<Result> {
     const { stateMachine, observer, proposals, memberChanges } = this.#options;
     const result = stateMachine.apply(entry);
     observer.onApplied?.(entry, result);
-    proposals.applied(entry, result, leaderId);
-    memberChanges.dropped(entry.index, leaderId);
+    proposals.onCommandApplied(entry, result, leaderId);
+    memberChanges.onNonCommandCommitted(entry.index, leaderId);
   }
 
   /**
@@ -117,8 +117,8 @@ export class EntryApplier<Result> {
   #applyNonCommand(entry: LogEntry, leaderId: NodeId | null): void {
     const { observer, proposals, memberChanges } = this.#options;
     observer.onApplied?.(entry, null);
-    proposals.dropped(entry.index, leaderId);
-    if (entry.kind === "configuration") memberChanges.applied(entry, null, leaderId);
-    else memberChanges.dropped(entry.index, leaderId);
+    proposals.onNonCommandCommitted(entry.index, leaderId);
+    if (entry.kind === "configuration") memberChanges.onCommandApplied(entry, null, leaderId);
+    else memberChanges.onNonCommandCommitted(entry.index, leaderId);
   }
 }

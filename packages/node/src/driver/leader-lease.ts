@@ -6,7 +6,7 @@ import type { RaftConfig, RaftView } from "../raft/index.ts";
  * Voters refuse to vote for a period after each heartbeat. The lease lasts only this fraction of
  * that period, to allow for clock drift.
  */
-const DRIFT_MARGIN = 0.9;
+const LEASE_FRACTION = 0.9;
 
 interface SentRound {
   readonly round: number;
@@ -47,8 +47,8 @@ export class LeaderLease {
     // stalled, a voter may first read the heartbeat, which resets its timer, and then run the
     // overdue ticks. Those ticks add up to at most one heartbeat interval, and the next regular
     // tick may be due at once.
-    const noVoteMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
-    this.#durationMs = noVoteMs * DRIFT_MARGIN;
+    const voteRefusalMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
+    this.#durationMs = voteRefusalMs * LEASE_FRACTION;
     this.#stallThresholdMs = heartbeatIntervalMs + tickIntervalMs;
     this.#lastTickMs = nowMs;
   }
@@ -63,10 +63,11 @@ export class LeaderLease {
   }
 
   /**
-   * Updates the lease from `view`, the Raft core's state after a batch of inputs. `beforeMs` is a
-   * time before the core received those inputs, so any new heartbeat round was sent no earlier.
+   * Updates the lease from `view`, the Raft core's state after a batch of inputs. `beforeInputsMs`
+   * is a time before the core received those inputs, so any new heartbeat round was sent no
+   * earlier.
    */
-  observe(view: RaftView, beforeMs: number): void {
+  observe(view: RaftView, beforeInputsMs: number): void {
     if (view.role !== "leader" || view.currentTerm !== this.#term) {
       this.#reset();
       this.#newestRound = 0;
@@ -76,7 +77,7 @@ export class LeaderLease {
     if (view.transferTarget !== null) this.revoke(view.currentTerm);
     if (view.round > this.#newestRound) {
       this.#newestRound = view.round;
-      this.#unconfirmedRounds.push({ round: view.round, earliestSendMs: beforeMs });
+      this.#unconfirmedRounds.push({ round: view.round, earliestSendMs: beforeInputsMs });
     }
     while ((this.#unconfirmedRounds[0]?.round ?? Number.POSITIVE_INFINITY) <= view.confirmedRound) {
       this.#leaseStartMs = this.#unconfirmedRounds.shift()?.earliestSendMs ?? this.#leaseStartMs;
@@ -92,9 +93,11 @@ export class LeaderLease {
   }
 
   isValid(nowMs: number): boolean {
-    const isLate = nowMs - this.#lastTickMs > this.#stallThresholdMs;
+    const isTickOverdue = nowMs - this.#lastTickMs > this.#stallThresholdMs;
     return (
-      this.#term !== this.#revokedTerm && !isLate && nowMs < this.#leaseStartMs + this.#durationMs
+      this.#term !== this.#revokedTerm &&
+      !isTickOverdue &&
+      nowMs < this.#leaseStartMs + this.#durationMs
     );
   }
 

@@ -2,11 +2,11 @@ import type { EntryId, LogIndex, NodeId, Term } from "@quorate/wire";
 import { SequenceMap } from "@quorate/wire";
 import type { ProposalOutcome } from "./driver-outcomes.ts";
 
-type Done<Result> = (outcome: ProposalOutcome<Result>) => void;
+type OutcomeCallback<Result> = (outcome: ProposalOutcome<Result>) => void;
 
 interface PendingProposal<Result> {
   readonly term: Term;
-  readonly done: Done<Result>;
+  readonly done: OutcomeCallback<Result>;
   /**
    * Null while this node is the leader in `term`; afterwards the tick at which the wait times out.
    */
@@ -33,7 +33,7 @@ export class PendingProposals<Result> {
    * deadline yet. Null once that leadership has ended.
    */
   #leaderTerm: Term | null = null;
-  #firstDeadlineTick = Number.POSITIVE_INFINITY;
+  #earliestDeadlineTick = Number.POSITIVE_INFINITY;
 
   /** After leadership is lost, proposals wait at most `timeoutTicks` for their outcome. */
   constructor(timeoutTicks: number) {
@@ -45,7 +45,7 @@ export class PendingProposals<Result> {
   }
 
   /** `done` is called once, by one of the other methods. */
-  add(index: LogIndex, term: Term, nowTick: number, done: Done<Result>): void {
+  add(index: LogIndex, term: Term, nowTick: number, done: OutcomeCallback<Result>): void {
     this.noteLeadership(term, nowTick);
     const displaced = this.#byIndex.get(index);
     this.#byIndex.set(index, { term, done, deadlineTick: null });
@@ -64,11 +64,11 @@ export class PendingProposals<Result> {
     this.#leaderTerm = null;
     const deadlineTick = nowTick + this.#timeoutTicks;
     for (const pending of this.#byIndex.values()) pending.deadlineTick ??= deadlineTick;
-    this.#firstDeadlineTick = Math.min(this.#firstDeadlineTick, deadlineTick);
+    this.#earliestDeadlineTick = Math.min(this.#earliestDeadlineTick, deadlineTick);
   }
 
   /** The command at `entry` was applied. Resolves the proposal at its index, if there is one. */
-  applied(entry: EntryId, result: Result, leaderId: NodeId | null): void {
+  onCommandApplied(entry: EntryId, result: Result, leaderId: NodeId | null): void {
     const pending = this.#take(entry.index);
     if (pending === undefined) return;
     if (pending.term === entry.term) {
@@ -82,7 +82,7 @@ export class PendingProposals<Result> {
    * Fails the proposal at `index`, if there is one. A no-op or a configuration was committed at
    * that index, so the proposed command can never be committed.
    */
-  dropped(index: LogIndex, leaderId: NodeId | null): void {
+  onNonCommandCommitted(index: LogIndex, leaderId: NodeId | null): void {
     this.#fail(this.#take(index), "notApplied", leaderId);
   }
 
@@ -90,16 +90,16 @@ export class PendingProposals<Result> {
    * A snapshot replaced the log up to `index`, so the outcome of proposals in that range is
    * unknown.
    */
-  overtaken(index: LogIndex, leaderId: NodeId | null): void {
-    const superseded = this.#byIndex.entries().filter(([at]) => at <= index);
-    for (const [at] of superseded) this.#byIndex.delete(at);
+  onSnapshotInstalled(index: LogIndex, leaderId: NodeId | null): void {
+    const superseded = this.#byIndex.entries().filter(([proposalIndex]) => proposalIndex <= index);
+    for (const [proposalIndex] of superseded) this.#byIndex.delete(proposalIndex);
     for (const [, pending] of superseded) this.#fail(pending, "unknown", leaderId);
   }
 
   /** Resolves the proposals that have timed out as `unknown`. */
   expire(nowTick: number, leaderId: NodeId | null): void {
-    if (nowTick < this.#firstDeadlineTick) return;
-    this.#firstDeadlineTick = Number.POSITIVE_INFINITY;
+    if (nowTick < this.#earliestDeadlineTick) return;
+    this.#earliestDeadlineTick = Number.POSITIVE_INFINITY;
     const expired: PendingProposal<Result>[] = [];
     for (const [index, pending] of this.#byIndex.entries()) {
       if (pending.deadlineTick === null) continue;
@@ -107,7 +107,7 @@ export class PendingProposals<Result> {
         this.#byIndex.delete(index);
         expired.push(pending);
       } else {
-        this.#firstDeadlineTick = Math.min(this.#firstDeadlineTick, pending.deadlineTick);
+        this.#earliestDeadlineTick = Math.min(this.#earliestDeadlineTick, pending.deadlineTick);
       }
     }
     for (const pending of expired) this.#fail(pending, "unknown", leaderId);

@@ -2,13 +2,13 @@ import type { NodeId, Term } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import type { TransferOutcome } from "./driver-outcomes.ts";
 
-type Done = (outcome: TransferOutcome) => void;
+type OutcomeCallback = (outcome: TransferOutcome) => void;
 
 interface PendingTransfer {
   readonly target: NodeId;
   readonly fromTerm: Term;
   readonly deadlineTick: number;
-  readonly done: Done;
+  readonly done: OutcomeCallback;
 }
 
 /** Leadership transfers that this node started and that are still in progress (Diss. §3.10). */
@@ -25,7 +25,7 @@ export class PendingTransfers {
     return this.#pending.length;
   }
 
-  add(target: NodeId, fromTerm: Term, nowTick: number, done: Done): void {
+  add(target: NodeId, fromTerm: Term, nowTick: number, done: OutcomeCallback): void {
     this.#pending.push({ target, fromTerm, deadlineTick: nowTick + this.#timeoutTicks, done });
   }
 
@@ -45,7 +45,7 @@ export class PendingTransfers {
   settle(view: RaftView, nowTick: number): void {
     if (this.#pending.length === 0) return;
     const waiting: PendingTransfer[] = [];
-    const settled: [Done, TransferOutcome][] = [];
+    const settled: [OutcomeCallback, TransferOutcome][] = [];
     for (const transfer of this.#pending) {
       const outcome = transferOutcome(transfer, view, nowTick);
       if (outcome === null) waiting.push(transfer);

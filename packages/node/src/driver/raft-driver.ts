@@ -30,7 +30,7 @@ import { createLease, type LeaderLease } from "./leader-lease.ts";
 import { PendingProposals } from "./pending-proposals.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { PendingTransfers } from "./pending-transfers.ts";
-import { SlowLinks } from "./slow-links.ts";
+import { SlowLinkTimeouts } from "./slow-link-timeouts.ts";
 import type { LogGrowth } from "./snapshot-taker.ts";
 import { CHUNK_MAX_BYTES } from "./snapshot-transfer.ts";
 import { TickSource } from "./tick-source.ts";
@@ -55,7 +55,7 @@ export class RaftDriver<Result> {
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #observer: DriverObserver<Result>;
-  readonly #onContradicted: RaftDriverOptions<Result>["onContradicted"];
+  readonly #onLogConflict: RaftDriverOptions<Result>["onContradicted"];
   readonly #proposals: PendingProposals<Result>;
   readonly #reads = new PendingReads();
   readonly #memberChanges: PendingProposals<null>;
@@ -64,7 +64,7 @@ export class RaftDriver<Result> {
   readonly #snapshots: DriverSnapshots;
   readonly #lease: LeaderLease | null;
   readonly #ticks: TickSource;
-  readonly #slowLinks: SlowLinks;
+  readonly #slowLinks: SlowLinkTimeouts;
   #tickCount = 0;
   #stepScheduled = false;
   #stopping = false;
@@ -76,10 +76,10 @@ export class RaftDriver<Result> {
    * Messages that wait for a batch to become durable, in the order in which the core produced them.
    */
   #deferredMessages: DeferredEnvelope[] = [];
-  #durableSequence = 0;
+  #durableBatchSequence = 0;
   #persistInFlight = false;
   readonly #queuedProposers: (() => void)[] = [];
-  #stopped: Promise<void> | null = null;
+  #stopPromise: Promise<void> | null = null;
   #onIdle: (() => void) | null = null;
 
   constructor(options: RaftDriverOptions<Result>) {
@@ -92,7 +92,7 @@ export class RaftDriver<Result> {
     this.#transport = options.transport;
     this.#clock = clock;
     this.#observer = options.observer;
-    this.#onContradicted = options.onContradicted;
+    this.#onLogConflict = options.onContradicted;
     this.#proposals = new PendingProposals(2 * config.electionTicks);
     this.#memberChanges = new PendingProposals(2 * config.electionTicks);
     this.#transfers = new PendingTransfers(2 * config.electionTicks);
@@ -108,7 +108,7 @@ export class RaftDriver<Result> {
       storage.recovered.snapshot.lastIncludedIndex,
     );
     this.#snapshots = this.#createSnapshots(options);
-    this.#slowLinks = new SlowLinks(this.#core, options.transport, config.electionTicks);
+    this.#slowLinks = new SlowLinkTimeouts(this.#core, options.transport, config.electionTicks);
     this.#isRestored = options.isRestored ?? false;
     this.#lease = config.leaseReads ? createLease(options) : null;
     this.#ticks = new TickSource({
@@ -120,7 +120,7 @@ export class RaftDriver<Result> {
         return role === "leader" ? null : electionTicksLeft;
       },
       tick: () => this.#tick(),
-      sleep: {
+      quietTickReceiver: {
         // An idle node skips ticks that would change nothing. The teaching mode, `plainElections`,
         // never skips ticks, because it displays the election timer, which would appear frozen.
         quietTicks: () =>
@@ -153,11 +153,11 @@ export class RaftDriver<Result> {
   /** Restores the state, then starts the transport and the ticks. */
   start(): void {
     this.restore(() => {
-      if (!this.#stopping) this.#begin();
+      if (!this.#stopping) this.#startTransportAndTicks();
     });
   }
 
-  #begin(): void {
+  #startTransportAndTicks(): void {
     this.#transport.start({
       onMessage: (from, message) => this.#receive(from, message),
       onBatchEnd: () => this.#scheduleStep(),
@@ -177,7 +177,7 @@ export class RaftDriver<Result> {
    * then be closed.
    */
   stop(isStuck: () => boolean = () => false): Promise<void> {
-    if (this.#stopped !== null) return this.#stopped;
+    if (this.#stopPromise !== null) return this.#stopPromise;
     this.#stopping = true;
     this.#ticks.stop();
     this.#snapshots.stop();
@@ -187,11 +187,11 @@ export class RaftDriver<Result> {
     this.#memberChanges.stop(leaderId);
     this.#reads.stop(leaderId);
     this.#transfers.stop(leaderId);
-    this.#stopped = this.#whenIdle(isStuck).then((isIdle) => {
+    this.#stopPromise = this.#whenIdle(isStuck).then((isIdle) => {
       const batch = isIdle && !this.#isHalted ? this.#core.takeLastBatch() : null;
       if (batch !== null) this.#storage.persist(batch, () => undefined);
     });
-    return this.#stopped;
+    return this.#stopPromise;
   }
 
   /**
@@ -228,7 +228,7 @@ export class RaftDriver<Result> {
       done({ kind: "notApplied", code: "stopping", leaderId: null });
       return;
     }
-    this.#wake();
+    this.#catchUpSkippedTicks();
     const proposed = this.#core.propose(data);
     if (proposed.kind === "accepted") {
       this.#proposals.add(proposed.index, proposed.term, this.#tickCount, done);
@@ -265,7 +265,7 @@ export class RaftDriver<Result> {
       done({ kind: "notApplied", code: "stopping", leaderId: null });
       return;
     }
-    this.#wake();
+    this.#catchUpSkippedTicks();
     const result = this.#core.changeMembers(target, options);
     if (result.kind === "accepted") {
       this.#memberChanges.add(result.index, result.term, this.#tickCount, done);
@@ -284,7 +284,7 @@ export class RaftDriver<Result> {
    */
   mintOrigin(origin: Origin): void {
     if (this.#stopping) return;
-    this.#wake();
+    this.#catchUpSkippedTicks();
     if (this.#core.mintOrigin(origin).kind === "accepted") this.#scheduleStep();
   }
 
@@ -305,7 +305,7 @@ export class RaftDriver<Result> {
       done({ kind: "failed", code: "stopping", leaderId: null });
       return;
     }
-    this.#wake();
+    this.#catchUpSkippedTicks();
     this.#reads.add(this.#core.readIndex(isForClient), done);
     this.#scheduleStep();
   }
@@ -319,7 +319,7 @@ export class RaftDriver<Result> {
       done({ kind: "failed", code: "stopping", leaderId, reason: "the node is stopping" });
       return;
     }
-    this.#wake();
+    this.#catchUpSkippedTicks();
     const result = this.#core.transferLeadership(target);
     if (result.kind === "started") {
       this.#lease?.revoke(currentTerm);
@@ -336,7 +336,7 @@ export class RaftDriver<Result> {
   /** See {@link RaftCore.expireTimer}. */
   expireTimer(): ExpiryResult {
     if (this.#stopping) return "mayNotCampaign";
-    this.#wake();
+    this.#catchUpSkippedTicks();
     this.#scheduleStep();
     return this.#core.expireTimer();
   }
@@ -344,7 +344,7 @@ export class RaftDriver<Result> {
   /** Steps down, and never campaigns again. Call it after {@link RaftDriver.start}. */
   withdraw(): void {
     if (this.#stopping) return;
-    this.#wake();
+    this.#catchUpSkippedTicks();
     this.#core.withdraw();
     this.#scheduleStep();
   }
@@ -386,7 +386,7 @@ export class RaftDriver<Result> {
    * save.
    */
   takeSnapshot(): boolean {
-    this.#wake();
+    this.#catchUpSkippedTicks();
     return !this.#stopping && this.#snapshots.takeEarly();
   }
 
@@ -396,7 +396,7 @@ export class RaftDriver<Result> {
    */
   retakeSnapshot(): boolean {
     if (this.#stopping) return false;
-    this.#wake();
+    this.#catchUpSkippedTicks();
     this.#snapshots.retake();
     return true;
   }
@@ -407,9 +407,9 @@ export class RaftDriver<Result> {
 
   /** Applies no further entry for a while. Replication and heartbeats go on. */
   delayApplying(delayMs: number): void {
-    this.#applier.isDelayed = true;
+    this.#applier.isPaused = true;
     this.#clock.after(delayMs, () => {
-      this.#applier.isDelayed = false;
+      this.#applier.isPaused = false;
       this.#scheduleStep();
     });
   }
@@ -441,11 +441,11 @@ export class RaftDriver<Result> {
         nodeId: config.nodeId,
         core: this.#core,
         store: options.snapshots,
-        room: options.room,
+        diskSpace: options.room,
         stateMachine,
         clock,
         random: options.random,
-        logBytes: options.snapshotLogBytes,
+        triggerLogBytes: options.snapshotLogBytes,
         sendBytesPerSecond: options.snapshotSendBytesPerSecond,
         chunkMaxBytes: options.snapshotChunkMaxBytes ?? CHUNK_MAX_BYTES,
         resendTicks: config.electionTicks,
@@ -471,7 +471,7 @@ export class RaftDriver<Result> {
     this.#tickCount++;
     this.#slowLinks.beforeTick(this.#lastView);
     this.#core.tick();
-    if (this.#slowLinks.resumeTransfer()) this.#transfers.extendDeadlines(this.#tickCount);
+    if (this.#slowLinks.retryTimedOutTransfer()) this.#transfers.extendDeadlines(this.#tickCount);
     const view = this.#core.view();
     this.#lease?.onTick(nowMs);
     this.#lease?.observe(view, nowMs);
@@ -496,19 +496,19 @@ export class RaftDriver<Result> {
    * Delivers the ticks that were skipped while idle. Call before each input to the core. The step
    * that follows decides how many ticks to skip next.
    */
-  #wake(): void {
+  #catchUpSkippedTicks(): void {
     if (this.#ticks.wake()) this.#scheduleStep();
   }
 
   #receive(from: NodeId, message: RaftMessage): void {
     if (this.#stopping) return;
-    this.#wake();
+    this.#catchUpSkippedTicks();
     this.#observer.onMessageReceived?.(from, message);
     try {
       this.#core.receive(from, message);
     } catch (error) {
-      if (!(error instanceof ContradictionError) || this.#onContradicted === undefined) throw error;
-      this.#onContradicted(error);
+      if (!(error instanceof ContradictionError) || this.#onLogConflict === undefined) throw error;
+      this.#onLogConflict(error);
     }
   }
 
@@ -516,7 +516,7 @@ export class RaftDriver<Result> {
     if (this.#stopping) return;
     this.#observer.onPeerDown?.(peer, refused);
     if (refused) {
-      this.#wake();
+      this.#catchUpSkippedTicks();
       this.#core.peerDown(peer);
       this.#snapshots.peerDown(peer);
       this.#scheduleStep();
@@ -524,7 +524,8 @@ export class RaftDriver<Result> {
   }
 
   #scheduleStep(): void {
-    // Nothing may be applied before the state is restored. `#begin` schedules the first step.
+    // Nothing may be applied before the state is restored. `#startTransportAndTicks` schedules the
+    // first step.
     if (this.#stepScheduled || this.#stopping || !this.#isRestored) return;
     this.#stepScheduled = true;
     this.#clock.soon(() => {
@@ -555,7 +556,7 @@ export class RaftDriver<Result> {
       this.#transport.flush();
       const view = this.#core.view();
       this.#lease?.observe(view, nowMs);
-      this.#observe(view);
+      this.#publishView(view);
       return;
     }
     const output = this.#core.takeOutput();
@@ -564,7 +565,7 @@ export class RaftDriver<Result> {
     this.#send(output);
     this.#transport.flush();
     if (output.persist !== null) this.#persist(output.persist);
-    this.#observe(view);
+    this.#publishView(view);
     if (output.installed !== null) {
       this.#applier.supersededBySnapshot(output.installed.lastIncludedIndex, view.leaderId);
     }
@@ -572,7 +573,7 @@ export class RaftDriver<Result> {
     this.#apply(output.committedEntries, view.leaderId);
     this.#pauseOrResumeApplying();
     this.#answerReads(output, view.leaderId);
-    if (this.#core.hasOutput() || this.#applier.needsTurn) this.#scheduleStep();
+    if (this.#core.hasOutput() || this.#applier.canApplyBacklog) this.#scheduleStep();
   }
 
   /** Sends, in order, the deferred messages whose batches are now durable. */
@@ -580,7 +581,7 @@ export class RaftDriver<Result> {
     if (this.#deferredMessages.length === 0) return;
     const waiting: DeferredEnvelope[] = [];
     for (const envelope of this.#deferredMessages) {
-      if (envelope.afterSequence <= this.#durableSequence) this.#sendOne(envelope);
+      if (envelope.afterSequence <= this.#durableBatchSequence) this.#sendOne(envelope);
       else waiting.push(envelope);
     }
     this.#deferredMessages = waiting;
@@ -589,7 +590,7 @@ export class RaftDriver<Result> {
   #send(output: Output): void {
     for (const envelope of output.messages) this.#sendOne(envelope);
     for (const envelope of output.messagesAfterPersist) {
-      if (envelope.afterSequence <= this.#durableSequence) this.#sendOne(envelope);
+      if (envelope.afterSequence <= this.#durableBatchSequence) this.#sendOne(envelope);
       else addWaiting(this.#deferredMessages, envelope);
     }
   }
@@ -605,7 +606,7 @@ export class RaftDriver<Result> {
     const startMs = this.#clock.nowMs();
     this.#storage.persist(batch, () => {
       this.#persistInFlight = false;
-      this.#durableSequence = batch.sequence;
+      this.#durableBatchSequence = batch.sequence;
       this.#observer.onPersisted?.(batch, this.#clock.nowMs() - startMs);
       this.#core.persisted(batch.sequence);
       if (batch.snapshot !== undefined && !this.#stopping) {
@@ -616,7 +617,7 @@ export class RaftDriver<Result> {
     });
   }
 
-  #observe(view: RaftView): void {
+  #publishView(view: RaftView): void {
     const before = this.#lastView;
     this.#lastView = view;
     const leaderTerm = view.role === "leader" && view.leaderId !== null ? view.currentTerm : null;

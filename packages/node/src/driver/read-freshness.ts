@@ -27,7 +27,7 @@ interface Dependencies {
  */
 export class ReadFreshness {
   readonly #node: Dependencies;
-  #freshAtMs: number | null = null;
+  #lastKnownFreshMs: number | null = null;
   /** The oldest message whose commit index has not been applied yet. */
   #unappliedCommit: { readonly index: LogIndex; readonly atMs: number } | null = null;
   #lastActiveMs: number | null = null;
@@ -49,8 +49,8 @@ export class ReadFreshness {
    * linearizable read to prove the state fresh in two cases: after a stall, and on a new leader
    * that no quorum has confirmed yet.
    */
-  stepped({ role, confirmedRound }: LiveView): void {
-    const nowMs = this.#detectStall();
+  onStep({ role, confirmedRound }: LiveView): void {
+    const nowMs = this.#detectStallAndGetTime();
     const isNewLeader = role === "leader" && confirmedRound === 0;
     if (this.#stall === null && !isNewLeader) return;
     const { electionTimeoutMs } = this.#node.identity;
@@ -65,42 +65,42 @@ export class ReadFreshness {
       if (kind !== "ready" || nowMs < (this.#stall?.detectedMs ?? 0)) return;
       this.#stall = null;
       this.#readIndexRequestedMs = null;
-      this.#freshAtMs = Math.max(this.#freshAtMs ?? nowMs, nowMs);
+      this.#lastKnownFreshMs = Math.max(this.#lastKnownFreshMs ?? nowMs, nowMs);
     });
   }
 
   /** Call for each incoming message. */
-  received(from: NodeId, message: RaftMessage, view: LiveView, lastApplied: LogIndex): void {
+  onMessage(from: NodeId, message: RaftMessage, view: LiveView, lastApplied: LogIndex): void {
     if (message.type !== "AppendEntries" || message.term < view.currentTerm) return;
     if (message.leaderId !== from) return;
-    const atMs = this.#detectStall();
+    const atMs = this.#detectStallAndGetTime();
     const previousContactMs = this.#leaderContactMs ?? atMs;
     this.#leaderContactMs = atMs;
     if (atMs - previousContactMs > this.#node.identity.electionTimeoutMs) {
       this.#markStall(previousContactMs, atMs);
     }
     if (this.#stall !== null) return;
-    if (lastApplied >= message.leaderCommit) this.#freshAtMs = atMs;
+    if (lastApplied >= message.leaderCommit) this.#lastKnownFreshMs = atMs;
     else this.#unappliedCommit ??= { index: message.leaderCommit, atMs };
   }
 
   /** Call when the state machine has advanced to `lastApplied`. */
-  applied(lastApplied: LogIndex): void {
+  onApplied(lastApplied: LogIndex): void {
     if (this.#unappliedCommit === null || lastApplied < this.#unappliedCommit.index) return;
-    this.#freshAtMs = Math.max(this.#freshAtMs ?? 0, this.#unappliedCommit.atMs);
+    this.#lastKnownFreshMs = Math.max(this.#lastKnownFreshMs ?? 0, this.#unappliedCommit.atMs);
     this.#unappliedCommit = null;
   }
 
   /** The upper bound on the state's age, or {@link UNKNOWN_AGE_MS}. */
   ageMs(view: LiveView, lastApplied: LogIndex): number {
     const { electionTimeoutMs } = this.#node.identity;
-    const nowMs = this.#detectStall();
-    const isLeading = view.role === "leader" && lastApplied >= view.commitIndex;
-    if (isLeading && view.confirmedRound > 0) {
+    const nowMs = this.#detectStallAndGetTime();
+    const isCaughtUpLeader = view.role === "leader" && lastApplied >= view.commitIndex;
+    if (isCaughtUpLeader && view.confirmedRound > 0) {
       return Math.ceil(nowMs - (this.#stall?.sinceMs ?? nowMs) + electionTimeoutMs);
     }
-    if (this.#freshAtMs === null) return UNKNOWN_AGE_MS;
-    return Math.ceil(nowMs - this.#freshAtMs + electionTimeoutMs);
+    if (this.#lastKnownFreshMs === null) return UNKNOWN_AGE_MS;
+    return Math.ceil(nowMs - this.#lastKnownFreshMs + electionTimeoutMs);
   }
 
   /**
@@ -108,11 +108,11 @@ export class ReadFreshness {
    * this way. A timer would detect the stall too late, because old messages may be read from the
    * sockets before it fires.
    */
-  #detectStall(): number {
+  #detectStallAndGetTime(): number {
     const nowMs = this.#node.clock.nowMs();
     const lastActiveMs = this.#lastActiveMs ?? nowMs;
-    const stallMs = 2 * this.#node.identity.heartbeatIntervalMs;
-    if (nowMs - lastActiveMs > stallMs) this.#markStall(lastActiveMs, nowMs);
+    const stallThresholdMs = 2 * this.#node.identity.heartbeatIntervalMs;
+    if (nowMs - lastActiveMs > stallThresholdMs) this.#markStall(lastActiveMs, nowMs);
     this.#lastActiveMs = nowMs;
     return nowMs;
   }

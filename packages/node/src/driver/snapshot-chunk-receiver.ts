@@ -12,7 +12,7 @@ const QUEUE_MAX_BYTES = 1024 * 1024;
 export interface SnapshotChunkReceiverOptions {
   readonly store: SnapshotStore;
   /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
-  readonly room?: SnapshotDiskSpace | undefined;
+  readonly diskSpace?: SnapshotDiskSpace | undefined;
   readonly stateMachine: Pick<StateMachine<unknown>, "check">;
   /** All bytes before `nextOffset` are stored. */
   readonly onStored: (chunk: SnapshotChunk, nextOffset: number) => void;
@@ -28,10 +28,10 @@ interface IncomingSnapshot {
   readonly file: SnapshotReceiver;
   readonly totalBytes: number;
   /** The latest chunk, which identifies the node to reply to. */
-  chunk: SnapshotChunk;
+  latestChunk: SnapshotChunk;
   readonly queue: Uint8Array[];
   /** Offset of the next chunk that may be queued. */
-  queuedBytes: number;
+  nextOffsetToQueue: number;
   storedBytes: number;
   /** A file operation is in flight. */
   isIoInFlight: boolean;
@@ -57,8 +57,13 @@ export class SnapshotChunkReceiver {
 
   get progress(): (ByteProgress & { readonly from: NodeId; readonly index: LogIndex }) | null {
     if (this.#incoming === null) return null;
-    const { chunk, storedBytes: bytes, totalBytes } = this.#incoming;
-    return { from: chunk.from, index: chunk.message.lastIncludedIndex, bytes, totalBytes };
+    const { latestChunk, storedBytes: bytes, totalBytes } = this.#incoming;
+    return {
+      from: latestChunk.from,
+      index: latestChunk.message.lastIncludedIndex,
+      bytes,
+      totalBytes,
+    };
   }
 
   /** Handles a chunk from the current leader. The leader retransmits chunks that are ignored. */
@@ -66,35 +71,35 @@ export class SnapshotChunkReceiver {
     const { message } = chunk;
     if (this.#isInstalling || !isWellFormed(message)) return;
     if (this.#incoming !== null && !isChunkOf(message, this.#incoming)) {
-      if (!isNewer(message, this.#incoming.chunk.message)) return;
+      if (!isNewer(message, this.#incoming.latestChunk.message)) return;
       this.#abandon(this.#incoming);
     }
     if (this.#abandonedIoCount > 0) return;
-    const incoming = this.#incoming ?? this.#begin(chunk);
+    const incoming = this.#incoming ?? this.#beginReceiving(chunk);
     if (incoming === null) return;
-    incoming.chunk = chunk;
-    const isNext = message.offset === incoming.queuedBytes && message.data.length > 0;
-    const waitingBytes = incoming.queuedBytes - incoming.storedBytes;
+    incoming.latestChunk = chunk;
+    const isNext = message.offset === incoming.nextOffsetToQueue && message.data.length > 0;
+    const waitingBytes = incoming.nextOffsetToQueue - incoming.storedBytes;
     if (isNext && waitingBytes <= QUEUE_MAX_BYTES) {
       incoming.queue.push(message.data);
-      incoming.queuedBytes += message.data.length;
+      incoming.nextOffsetToQueue += message.data.length;
     } else if (!incoming.isIoInFlight || incoming.storedBytes === incoming.totalBytes) {
       // Tell the leader how much is stored. Do so even while the complete file is being verified:
       // that takes long, and the leader would give up without replies.
       this.#options.onStored(chunk, incoming.storedBytes);
     }
-    this.#advance(incoming);
+    this.#writeNextOrFinish(incoming);
   }
 
   /** Abandons the incoming snapshot if this node has already committed all that it covers. */
-  committed(commitIndex: LogIndex): void {
+  abandonIfCommitted(commitIndex: LogIndex): void {
     const incoming = this.#incoming;
     if (incoming === null) return;
-    if (incoming.chunk.message.lastIncludedIndex <= commitIndex) this.#abandon(incoming);
+    if (incoming.latestChunk.message.lastIncludedIndex <= commitIndex) this.#abandon(incoming);
   }
 
   /** The received snapshot is installed, so the next one may be accepted. */
-  installed(): void {
+  onInstalled(): void {
     this.#isInstalling = false;
   }
 
@@ -106,12 +111,12 @@ export class SnapshotChunkReceiver {
   }
 
   /** Opens the file for an incoming snapshot. Returns null if there is not enough disk space for it. */
-  #begin(chunk: SnapshotChunk): IncomingSnapshot | null {
-    const { lastIncludedIndex, lastIncludedTerm, snapshotId, totalBytes } = chunk.message;
+  #beginReceiving(latestChunk: SnapshotChunk): IncomingSnapshot | null {
+    const { lastIncludedIndex, lastIncludedTerm, snapshotId, totalBytes } = latestChunk.message;
     const name = { lastIncludedIndex, lastIncludedTerm, snapshotId };
-    const { store, room: diskSpace } = this.#options;
+    const { store, diskSpace } = this.#options;
     const file = store.receive(name, totalBytes, (isOutOfSpace) => {
-      if (!this.#endIo(incoming)) this.#abandon(incoming);
+      if (!this.#endIoAndCheckAbandoned(incoming)) this.#abandon(incoming);
       if (isOutOfSpace) diskSpace?.ranOut();
     });
     if (file.nextOffset === 0 && diskSpace?.tryReceive(totalBytes) === false) {
@@ -121,9 +126,9 @@ export class SnapshotChunkReceiver {
     const incoming: IncomingSnapshot = {
       file,
       totalBytes,
-      chunk,
+      latestChunk,
       queue: [],
-      queuedBytes: file.nextOffset,
+      nextOffsetToQueue: file.nextOffset,
       storedBytes: file.nextOffset,
       isIoInFlight: false,
       hasEnded: false,
@@ -132,7 +137,7 @@ export class SnapshotChunkReceiver {
     return incoming;
   }
 
-  #advance(incoming: IncomingSnapshot): void {
+  #writeNextOrFinish(incoming: IncomingSnapshot): void {
     if (incoming.isIoInFlight) return;
     const data = incoming.queue.shift();
     if (data !== undefined) this.#write(incoming, data);
@@ -142,10 +147,10 @@ export class SnapshotChunkReceiver {
   #write(incoming: IncomingSnapshot, data: Uint8Array): void {
     incoming.isIoInFlight = true;
     incoming.file.write(data, () => {
-      if (this.#endIo(incoming)) return;
+      if (this.#endIoAndCheckAbandoned(incoming)) return;
       incoming.storedBytes += data.length;
-      this.#options.onStored(incoming.chunk, incoming.storedBytes);
-      this.#advance(incoming);
+      this.#options.onStored(incoming.latestChunk, incoming.storedBytes);
+      this.#writeNextOrFinish(incoming);
     });
   }
 
@@ -153,16 +158,16 @@ export class SnapshotChunkReceiver {
     incoming.isIoInFlight = true;
     const check = new SnapshotCheck(this.#options.stateMachine);
     incoming.file.finish((isValid) => {
-      if (this.#endIo(incoming)) return;
-      const { chunk, file } = incoming;
+      if (this.#endIoAndCheckAbandoned(incoming)) return;
+      const { latestChunk, file } = incoming;
       this.#incoming = null;
       incoming.hasEnded = true;
       if (!isValid) {
         // Send no reply, so that the leader learns of the failure only when it retransmits. A reply
         // would make it resend the snapshot without a pause.
-        if (check.failure === null) this.#options.onDamaged(chunk.from, file.name);
-        else this.#options.onRejected(chunk.from, file.name, check.failure);
-      } else if (this.#options.onReceived(chunk)) {
+        if (check.failure === null) this.#options.onDamaged(latestChunk.from, file.name);
+        else this.#options.onRejected(latestChunk.from, file.name, check.failure);
+      } else if (this.#options.onReceived(latestChunk)) {
         this.#isInstalling = true;
       } else {
         file.abort();
@@ -171,7 +176,7 @@ export class SnapshotChunkReceiver {
   }
 
   /** Ends a file operation. Returns whether the file was abandoned in the meantime. */
-  #endIo(incoming: IncomingSnapshot): boolean {
+  #endIoAndCheckAbandoned(incoming: IncomingSnapshot): boolean {
     incoming.isIoInFlight = false;
     if (!incoming.hasEnded) return false;
     this.#abandonedIoCount -= 1;
@@ -182,8 +187,8 @@ export class SnapshotChunkReceiver {
 
 /** Whether the chunk lies within its snapshot, and its `done` flag is correct. */
 function isWellFormed({ offset, data, totalBytes, done }: InstallSnapshot): boolean {
-  const endsAt = offset + data.length;
-  return endsAt <= totalBytes && done === (endsAt === totalBytes);
+  const endOffset = offset + data.length;
+  return endOffset <= totalBytes && done === (endOffset === totalBytes);
 }
 
 function isChunkOf(message: InstallSnapshot, { file, totalBytes }: IncomingSnapshot): boolean {

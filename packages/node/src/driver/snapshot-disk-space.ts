@@ -1,7 +1,7 @@
 /** Decides whether there is enough disk space for a snapshot. */
 export interface SnapshotDiskSpace {
   /** The estimated size of a snapshot of the current state. */
-  readonly expectedBytes: number;
+  readonly expectedSnapshotBytes: number;
   /**
    * Asks to take a snapshot of the current state. Returns true if it fits on disk, and the caller
    * then starts writing it.

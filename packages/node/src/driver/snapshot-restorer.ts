@@ -25,8 +25,8 @@ interface RestoreJob {
   readonly startedMs: number;
   readonly done: (name: SnapshotName, work: SnapshotWork) => void;
   /** Loaded so far. */
-  bytes: number;
-  chunks: number;
+  loadedBytes: number;
+  loadedChunks: number;
 }
 
 /**
@@ -42,8 +42,12 @@ export class SnapshotRestorer {
 
   get progress(): (ByteProgress & { readonly index: LogIndex }) | null {
     if (this.#job === null) return null;
-    const { reader, bytes } = this.#job;
-    return { index: reader.name.lastIncludedIndex, bytes, totalBytes: reader.totalBytes };
+    const { reader, loadedBytes } = this.#job;
+    return {
+      index: reader.name.lastIncludedIndex,
+      bytes: loadedBytes,
+      totalBytes: reader.totalBytes,
+    };
   }
 
   /**
@@ -67,8 +71,8 @@ export class SnapshotRestorer {
       restorer,
       startedMs,
       done,
-      bytes: 0,
-      chunks: 0,
+      loadedBytes: 0,
+      loadedChunks: 0,
     };
     this.#job = job;
     this.#readChunk(job, 0);
@@ -80,8 +84,8 @@ export class SnapshotRestorer {
   }
 
   #readChunk(job: RestoreJob, offset: number): void {
-    const { reader, buffers, chunks } = job;
-    reader.read(offset, buffers[chunks % 2] ?? buffers[0], (chunk) => {
+    const { reader, buffers, loadedChunks } = job;
+    reader.read(offset, buffers[loadedChunks % 2] ?? buffers[0], (chunk) => {
       // Yield, so that data ready on the sockets is handled before the next chunk.
       this.#options.clock.soon(() => {
         if (this.#job === job) this.#loadChunk(job, chunk);
@@ -92,11 +96,11 @@ export class SnapshotRestorer {
 
   #loadChunk(job: RestoreJob, chunk: Uint8Array): void {
     const { reader, restorer } = job;
-    job.bytes += chunk.length;
-    job.chunks += 1;
-    const isLast = chunk.length === 0 || job.bytes === reader.totalBytes;
+    job.loadedBytes += chunk.length;
+    job.loadedChunks += 1;
+    const isLast = chunk.length === 0 || job.loadedBytes === reader.totalBytes;
     // The disk fills the other buffer meanwhile.
-    if (!isLast) this.#readChunk(job, job.bytes);
+    if (!isLast) this.#readChunk(job, job.loadedBytes);
     if (chunk.length > 0) restorer.write(chunk);
     if (isLast) this.#loadApplication(job);
   }
@@ -130,7 +134,7 @@ export class SnapshotRestorer {
     this.#job = null;
     restorer.finish();
     const durationMs = this.#options.clock.nowMs() - startedMs;
-    done(reader.name, { bytes: job.bytes, durationMs });
+    done(reader.name, { bytes: job.loadedBytes, durationMs });
   }
 }
 

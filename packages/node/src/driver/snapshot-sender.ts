@@ -23,10 +23,10 @@ export interface SnapshotSenderOptions {
   readonly onSending: (to: NodeId, name: SnapshotName, totalBytes: number) => void;
 }
 
-/** A follower that was sent a snapshot of `bytes` in `term`. */
+/** A follower that was sent a snapshot of `snapshotBytes` in `term`. */
 interface SnapshotRecipient {
   readonly term: Term;
-  readonly bytes: number;
+  readonly snapshotBytes: number;
   /** The leader's last index when the follower had received the snapshot. */
   readonly catchUpIndex: LogIndex;
   /**
@@ -37,7 +37,7 @@ interface SnapshotRecipient {
 }
 
 /** Resend intervals without a reply after which compaction no longer waits for a follower. */
-const SILENT_RESENDS = 10;
+const MAX_SILENT_RESEND_INTERVALS = 10;
 
 /**
  * Streams the latest snapshot to followers that need compacted entries (Raft §7). Chunks are small,
@@ -56,14 +56,14 @@ export class SnapshotSender {
    */
   readonly #recipients = new Map<NodeId, SnapshotRecipient>();
   #view: RaftView | null = null;
-  #storedPoint: SnapshotPoint;
+  #durableSnapshot: SnapshotPoint;
   #nextSendMs = 0;
-  #pauseTimer: Timer | null = null;
+  #rateLimitTimer: Timer | null = null;
 
   /** `stored` identifies the latest durable snapshot. Its index is 0 if there is none. */
   constructor(options: SnapshotSenderOptions, stored: SnapshotPoint) {
     this.#options = options;
-    this.#storedPoint = stored;
+    this.#durableSnapshot = stored;
   }
 
   /**
@@ -78,11 +78,11 @@ export class SnapshotSender {
     const sizes = [...this.#transfers.values()]
       .filter(
         ({ isReachable, wasRejected, isFullyStored, silentTicks, lastIncludedIndex }) =>
-          (isReachable && !wasRejected && silentTicks < this.#timeoutTicks) ||
+          (isReachable && !wasRejected && silentTicks < this.#silenceTimeoutTicks) ||
           (isFullyStored && logContinuesFrom(lastIncludedIndex, view)),
       )
       .map(({ progress }) => progress.totalBytes);
-    for (const [id, { term, bytes, catchUpIndex, hasExited }] of this.#recipients) {
+    for (const [id, { term, snapshotBytes, catchUpIndex, hasExited }] of this.#recipients) {
       const peer = view.peers.find((candidate) => candidate.id === id);
       if (term !== view.currentTerm || peer === undefined || peer.state === "snapshot") {
         this.#recipients.delete(id);
@@ -91,9 +91,9 @@ export class SnapshotSender {
       // Go by `matchIndex`, not by what was sent: entries in flight are lost if the connection
       // breaks.
       const isCatchingUp = hasExited
-        ? peer.matchIndex < catchUpIndex && peer.silentTicks < this.#timeoutTicks
+        ? peer.matchIndex < catchUpIndex && peer.silentTicks < this.#silenceTimeoutTicks
         : peer.matchIndex < catchUpIndex || this.#options.wouldCompact(peer.matchIndex + 1);
-      if (isCatchingUp && logContinuesFrom(peer.matchIndex, view)) sizes.push(bytes);
+      if (isCatchingUp && logContinuesFrom(peer.matchIndex, view)) sizes.push(snapshotBytes);
     }
     return sizes.length === 0 ? null : Math.max(...sizes);
   }
@@ -114,15 +114,16 @@ export class SnapshotSender {
   /** `peer` needs a snapshot. `view` must be a leader's. */
   request(peer: NodeId, view: RaftView): void {
     const current = this.#transfers.get(peer);
-    if (current !== undefined && this.#isUsable(current, view)) {
+    if (current !== undefined && this.#isWorthContinuing(current, view)) {
       current.isReachable = isResponsive(view, peer);
       current.restart();
     } else {
-      this.#end(peer);
-      if (logContinuesFrom(this.#storedPoint.lastIncludedIndex, view)) this.#begin(peer, view);
-      else this.#waitingPeers.add(peer);
+      this.#endTransfer(peer);
+      if (logContinuesFrom(this.#durableSnapshot.lastIncludedIndex, view)) {
+        this.#beginTransfer(peer, view);
+      } else this.#waitingPeers.add(peer);
     }
-    this.#pump();
+    this.#sendNextChunk();
   }
 
   /**
@@ -130,7 +131,7 @@ export class SnapshotSender {
    * served.
    */
   onSnapshotDurable(point: SnapshotPoint, view: RaftView): void {
-    this.#storedPoint = point;
+    this.#durableSnapshot = point;
     const waiting = [...this.#waitingPeers];
     this.#waitingPeers.clear();
     for (const peer of waiting) {
@@ -138,9 +139,9 @@ export class SnapshotSender {
     }
   }
 
-  acknowledged({ from, snapshotId, nextOffset }: SnapshotAck): void {
+  onChunkAcknowledged({ from, snapshotId, nextOffset }: SnapshotAck): void {
     this.#transfers.get(from)?.onAcknowledged(snapshotId, nextOffset);
-    this.#pump();
+    this.#sendNextChunk();
   }
 
   /**
@@ -150,35 +151,37 @@ export class SnapshotSender {
   observe(view: RaftView): void {
     this.#view = view;
     if (this.#transfers.size + this.#waitingPeers.size === 0) return;
-    const obsolete: NodeId[] = [];
+    const peersToRestart: NodeId[] = [];
     for (const [peer, transfer] of this.#transfers) {
       const { term } = transfer;
       if (term !== view.currentTerm) {
-        this.#end(peer);
+        this.#endTransfer(peer);
       } else if (!needsSnapshot(view, peer)) {
-        const bytes = transfer.progress.totalBytes;
+        const snapshotBytes = transfer.progress.totalBytes;
         this.#recipients.set(peer, {
           term,
-          bytes,
+          snapshotBytes,
           catchUpIndex: view.lastLogIndex,
           hasExited: false,
         });
-        this.#end(peer);
+        this.#endTransfer(peer);
       } else {
         transfer.isReachable = isResponsive(view, peer);
         // A follower that has the whole snapshot is about to install it, outdated or not.
-        if (!transfer.isFullyStored && !this.#isUsable(transfer, view)) obsolete.push(peer);
+        if (!transfer.isFullyStored && !this.#isWorthContinuing(transfer, view)) {
+          peersToRestart.push(peer);
+        }
       }
     }
     // Transfers get bandwidth in the order in which they start. The oldest already had priority and
     // still became obsolete, so restart it last to give the others a turn.
-    const [oldestPeer, ...newerPeers] = obsolete;
+    const [oldestPeer, ...newerPeers] = peersToRestart;
     for (const peer of newerPeers) this.request(peer, view);
     if (oldestPeer !== undefined) this.request(oldestPeer, view);
     for (const peer of this.#waitingPeers) {
       if (!needsSnapshot(view, peer)) this.#waitingPeers.delete(peer);
     }
-    this.#pump();
+    this.#sendNextChunk();
   }
 
   tick(): void {
@@ -186,27 +189,30 @@ export class SnapshotSender {
     for (const transfer of this.#transfers.values()) {
       transfer.tick(this.#options.isDelivering(transfer.to));
     }
-    this.#pump();
+    this.#sendNextChunk();
   }
 
   stop(): void {
-    for (const peer of this.#transfers.keys()) this.#end(peer);
+    for (const peer of this.#transfers.keys()) this.#endTransfer(peer);
     this.#waitingPeers.clear();
     this.#recipients.clear();
-    this.#pauseTimer?.cancel();
-    this.#pauseTimer = null;
+    this.#rateLimitTimer?.cancel();
+    this.#rateLimitTimer = null;
   }
 
-  get #timeoutTicks(): number {
-    return SILENT_RESENDS * this.#options.resendTicks;
+  get #silenceTimeoutTicks(): number {
+    return MAX_SILENT_RESEND_INTERVALS * this.#options.resendTicks;
   }
 
   /**
    * Whether the transfer is worth continuing: the log still continues from its snapshot, and either
    * the follower has not rejected that snapshot or there is no newer one.
    */
-  #isUsable({ term, lastIncludedIndex, wasRejected }: SnapshotTransfer, view: RaftView): boolean {
-    const isNewest = lastIncludedIndex === this.#storedPoint.lastIncludedIndex;
+  #isWorthContinuing(
+    { term, lastIncludedIndex, wasRejected }: SnapshotTransfer,
+    view: RaftView,
+  ): boolean {
+    const isNewest = lastIncludedIndex === this.#durableSnapshot.lastIncludedIndex;
     return (
       term === view.currentTerm &&
       logContinuesFrom(lastIncludedIndex, view) &&
@@ -214,16 +220,16 @@ export class SnapshotSender {
     );
   }
 
-  #begin(to: NodeId, view: RaftView): void {
+  #beginTransfer(to: NodeId, view: RaftView): void {
     const { nodeId, store, resendTicks, chunkMaxBytes } = this.#options;
     const reader = store.open();
-    if (reader?.name.lastIncludedIndex !== this.#storedPoint.lastIncludedIndex) {
+    if (reader?.name.lastIncludedIndex !== this.#durableSnapshot.lastIncludedIndex) {
       reader?.close();
       this.#waitingPeers.add(to);
       return;
     }
     const { currentTerm: term } = view;
-    const point = this.#storedPoint;
+    const point = this.#durableSnapshot;
     const transfer = new SnapshotTransfer({
       to,
       leaderId: nodeId,
@@ -237,7 +243,7 @@ export class SnapshotSender {
     this.#transfers.set(to, transfer);
   }
 
-  #end(peer: NodeId): void {
+  #endTransfer(peer: NodeId): void {
     this.#waitingPeers.delete(peer);
     this.#transfers.get(peer)?.close();
     this.#transfers.delete(peer);
@@ -249,10 +255,10 @@ export class SnapshotSender {
    * entries that follow their snapshots might have been compacted. A transfer that has to
    * retransmit yields to the others.
    */
-  #pump(): void {
+  #sendNextChunk(): void {
     const { clock, bytesPerSecond, send, onSending } = this.#options;
     const transfers = [...this.#transfers.values()];
-    if (this.#pauseTimer !== null || transfers.some(({ isReading }) => isReading)) return;
+    if (this.#rateLimitTimer !== null || transfers.some(({ isReading }) => isReading)) return;
     const [next] = transfers
       .filter(({ isReady }) => isReady)
       .sort((one, other) => one.retransmissions - other.retransmissions);
@@ -268,14 +274,14 @@ export class SnapshotSender {
       this.#nextSendMs = Math.max(nowMs, this.#nextSendMs) + rateLimitDelayMs;
       if (!next.hasBegun) onSending(next.to, message, message.totalBytes);
       send(next.to, message);
-      this.#pump();
+      this.#sendNextChunk();
     });
   }
 
   #pauseFor(waitMs: number): void {
-    this.#pauseTimer = this.#options.clock.after(waitMs, () => {
-      this.#pauseTimer = null;
-      this.#pump();
+    this.#rateLimitTimer = this.#options.clock.after(waitMs, () => {
+      this.#rateLimitTimer = null;
+      this.#sendNextChunk();
     });
   }
 }

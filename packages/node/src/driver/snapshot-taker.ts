@@ -25,12 +25,12 @@ const INITIAL_ALLOWANCE_FRACTION = 1 / 4;
 
 /**
  * How much the log has grown during the snapshot in progress (`appliedBytes`), and how much growth
- * is allowed so far (`releasedBytes`).
+ * is allowed so far (`allowedSoFarBytes`).
  */
 export interface LogGrowth {
   readonly snapshotIndex: LogIndex;
   readonly appliedBytes: number;
-  readonly releasedBytes: number;
+  readonly allowedSoFarBytes: number;
 }
 
 /** Bytes read from the state machine per event loop iteration. */
@@ -41,13 +41,13 @@ const CHUNK_BYTES = 128 * 1024;
  * Neither the log nor old values can be freed until it is finished.
  */
 const WRITE_SPEED_FACTOR = 16;
-const GROWN_CHUNK_MAX_BYTES = 512 * 1024;
+const CHUNK_UNDER_LOAD_MAX_BYTES = 512 * 1024;
 
 /**
  * Once this many bytes are written, a snapshot pauses whenever the applying of entries stalls.
  * Smaller snapshots never pause, because they finish quickly.
  */
-const PAUSE_FROM_BYTES = 8 * 1024 * 1024;
+const MIN_BYTES_BEFORE_PAUSING = 8 * 1024 * 1024;
 
 /** Approximate size of an entry without its data. */
 const ENTRY_OVERHEAD_BYTES = 32;
@@ -57,14 +57,14 @@ const ENTRY_OVERHEAD_BYTES = 32;
  * That lasts until the log reaches both this multiple of the snapshot threshold and the size of the
  * earlier snapshot.
  */
-const OVERDUE_FACTOR = 4;
+const CATCH_UP_THRESHOLD_FACTOR = 4;
 
 /**
  * For a large state, a snapshot is triggered when the log reaches this fraction of the state's
  * size. That bounds write amplification at four to five (Diss. §5.1.3). The fraction is no higher
  * because the log is held in memory, and replaying it at startup is slower than loading a snapshot.
  */
-const STATE_SHARE = 1 / 4;
+const THRESHOLD_FRACTION_OF_STATE = 1 / 4;
 
 /**
  * The state can share the buffers of large values with the log; see `borrowedBytes`. These values
@@ -72,7 +72,7 @@ const STATE_SHARE = 1 / 4;
  * neither memory nor disk. But a long log slows startup, so the log may grow only to this multiple
  * of the threshold. For a large state, that is four times the snapshot's size, as in Diss. §5.1.3.
  */
-const BORROWED_LOG_FACTOR = 16;
+const SHARED_VALUES_THRESHOLD_FACTOR = 16;
 
 /**
  * Large values that made the state grow do not count towards the threshold either, because a
@@ -81,14 +81,14 @@ const BORROWED_LOG_FACTOR = 16;
  * its own copy in memory. For a large state, the log may thus reach the snapshot's size. A custom
  * `logBytes` is treated as a memory limit, so these values then count in full.
  */
-const GROWN_LOG_FACTOR = 4;
+const ADDED_VALUES_THRESHOLD_FACTOR = 4;
 
 /**
  * Bytes of applied entries that trigger a snapshot: `logBytes`, or a fraction of the latest
  * snapshot's `snapshotBytes` if that is more.
  */
 export function snapshotThresholdBytes(logBytes: number, snapshotBytes: number): number {
-  return Math.max(logBytes, snapshotBytes * STATE_SHARE);
+  return Math.max(logBytes, snapshotBytes * THRESHOLD_FRACTION_OF_STATE);
 }
 
 /**
@@ -96,13 +96,13 @@ export function snapshotThresholdBytes(logBytes: number, snapshotBytes: number):
  * down every majority (Diss. §5.1.3). After a snapshot of this size, random jitter lowers the next
  * threshold by up to a fifth.
  */
-const JITTER_FROM_BYTES = 64 * 1024 * 1024;
+const JITTER_MIN_SNAPSHOT_BYTES = 64 * 1024 * 1024;
 const JITTER_PERCENT = 20;
 
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
   /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
-  readonly room?: SnapshotDiskSpace | undefined;
+  readonly diskSpace?: SnapshotDiskSpace | undefined;
   readonly stateMachine: Omit<StateMachine<unknown>, "apply" | "restore">;
   readonly clock: Clock;
   readonly random: Random;
@@ -133,7 +133,7 @@ interface SnapshotJob {
   readonly writer: SnapshotWriter;
   readonly startedMs: number;
   readonly expectedBytes: number;
-  bytes: number;
+  writtenBytes: number;
   readonly stallDetector: ApplyStallDetector;
   /** The timer that ends the current pause, or null. */
   pauseTimer: Timer | null;
@@ -149,7 +149,7 @@ interface SnapshotJob {
  */
 export class SnapshotTaker {
   readonly #options: SnapshotTakerOptions;
-  #appliedBytes = 0;
+  #appliedBytesSinceSnapshot = 0;
   /**
    * Applied bytes when a due snapshot began to wait for the state to free memory; null if none
    * waits.
@@ -171,23 +171,24 @@ export class SnapshotTaker {
   /** Null unless a snapshot is in progress. */
   get logGrowth(): LogGrowth | null {
     if (this.#job === null) return null;
-    const { writer, bytes, expectedBytes } = this.#job;
+    const { writer, writtenBytes, expectedBytes } = this.#job;
     // Use the default threshold, because a small configured `logBytes` must not throttle writes.
-    const allowedBytes = snapshotThresholdBytes(
+    const totalAllowanceBytes = snapshotThresholdBytes(
       SNAPSHOT_LOG_DEFAULT_BYTES,
       this.#options.snapshotBytes(),
     );
-    const progress = bytes < expectedBytes ? bytes / expectedBytes : 1;
+    const progress = writtenBytes < expectedBytes ? writtenBytes / expectedBytes : 1;
     return {
       snapshotIndex: writer.name.lastIncludedIndex,
-      appliedBytes: this.#appliedBytes,
-      releasedBytes:
-        allowedBytes * (INITIAL_ALLOWANCE_FRACTION + (1 - INITIAL_ALLOWANCE_FRACTION) * progress),
+      appliedBytes: this.#appliedBytesSinceSnapshot,
+      allowedSoFarBytes:
+        totalAllowanceBytes *
+        (INITIAL_ALLOWANCE_FRACTION + (1 - INITIAL_ALLOWANCE_FRACTION) * progress),
     };
   }
 
-  applied(entry: LogEntry): void {
-    this.#appliedBytes += entry.data.length + ENTRY_OVERHEAD_BYTES;
+  onEntryApplied(entry: LogEntry): void {
+    this.#appliedBytesSinceSnapshot += entry.data.length + ENTRY_OVERHEAD_BYTES;
     this.#lastApplied = entry;
   }
 
@@ -196,12 +197,12 @@ export class SnapshotTaker {
     const job = this.#job;
     if (job === null) return;
     job.stallDetector.applied(this.#options.clock.nowMs());
-    if (job.pauseTimer !== null) this.#schedule(job);
+    if (job.pauseTimer !== null) this.#scheduleNextChunk(job);
   }
 
   /** False if {@link startIfDue} does nothing until more entries are applied. */
   get mayBeDue(): boolean {
-    return this.#job !== null || this.#appliedBytes >= this.#thresholdBytes;
+    return this.#job !== null || this.#appliedBytesSinceSnapshot >= this.#thresholdBytes;
   }
 
   get #thresholdBytes(): number {
@@ -214,15 +215,21 @@ export class SnapshotTaker {
   /** Starts a snapshot of the current state, if one is due. */
   startIfDue(): void {
     const thresholdBytes = this.#thresholdBytes;
-    if (this.#appliedBytes < thresholdBytes || this.#job !== null || this.#lastApplied === null) {
+    if (
+      this.#appliedBytesSinceSnapshot < thresholdBytes ||
+      this.#job !== null ||
+      this.#lastApplied === null
+    ) {
       return;
     }
     const catchUpSnapshotBytes = this.#options.catchUpSnapshotBytes();
     const allowedBytes =
       catchUpSnapshotBytes === null
         ? thresholdBytes
-        : Math.max(OVERDUE_FACTOR * thresholdBytes, catchUpSnapshotBytes);
-    if (this.#appliedBytes - this.#uncountedBytes(thresholdBytes) < allowedBytes) return;
+        : Math.max(CATCH_UP_THRESHOLD_FACTOR * thresholdBytes, catchUpSnapshotBytes);
+    if (this.#appliedBytesSinceSnapshot - this.#uncountedBytes(thresholdBytes) < allowedBytes) {
+      return;
+    }
     if (!this.#shouldWaitForFreedMemory()) this.#start(this.#lastApplied);
   }
 
@@ -232,7 +239,7 @@ export class SnapshotTaker {
    */
   startEarly(): boolean {
     if (this.#job !== null) return true;
-    if (this.#appliedBytes === 0 || this.#lastApplied === null) return false;
+    if (this.#appliedBytesSinceSnapshot === 0 || this.#lastApplied === null) return false;
     this.#start(this.#lastApplied);
     return true;
   }
@@ -248,7 +255,7 @@ export class SnapshotTaker {
   /** The state is about to be replaced, so the snapshot in progress is obsolete. */
   reset(): void {
     this.stop();
-    this.#appliedBytes = 0;
+    this.#appliedBytesSinceSnapshot = 0;
     this.#appliedBytesAtWaitStart = null;
     this.#lastApplied = null;
   }
@@ -260,7 +267,7 @@ export class SnapshotTaker {
     this.#job = null;
     job.hasEnded = true;
     job.pauseTimer?.cancel();
-    release(job);
+    releaseStateSnapshot(job);
     if (!job.isIoInFlight) job.writer.abort();
   }
 
@@ -271,8 +278,8 @@ export class SnapshotTaker {
    */
   #shouldWaitForFreedMemory(): boolean {
     if (this.#options.stateMachine.isFreeing !== true) return false;
-    this.#appliedBytesAtWaitStart ??= this.#appliedBytes;
-    return this.#appliedBytes < 2 * this.#appliedBytesAtWaitStart;
+    this.#appliedBytesAtWaitStart ??= this.#appliedBytesSinceSnapshot;
+    return this.#appliedBytesSinceSnapshot < 2 * this.#appliedBytesAtWaitStart;
   }
 
   /**
@@ -282,41 +289,47 @@ export class SnapshotTaker {
   #uncountedBytes(thresholdBytes: number): number {
     const { stateMachine, logBytes } = this.#options;
     const { borrowedBytes = 0, grownBytes = 0 } = stateMachine;
-    const borrowed = Math.min(borrowedBytes, (BORROWED_LOG_FACTOR - 1) * thresholdBytes);
-    if (logBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return borrowed;
+    const uncountedSharedBytes = Math.min(
+      borrowedBytes,
+      (SHARED_VALUES_THRESHOLD_FACTOR - 1) * thresholdBytes,
+    );
+    if (logBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return uncountedSharedBytes;
     // Take the maximum, not the sum, because a value may be in both `borrowedBytes` and
     // `grownBytes`.
-    return Math.max(borrowed, Math.min(grownBytes, (GROWN_LOG_FACTOR - 1) * thresholdBytes));
+    return Math.max(
+      uncountedSharedBytes,
+      Math.min(grownBytes, (ADDED_VALUES_THRESHOLD_FACTOR - 1) * thresholdBytes),
+    );
   }
 
   #start({ index, term }: EntryId): void {
-    const { store, stateMachine, clock, room: diskSpace } = this.#options;
+    const { store, stateMachine, clock, diskSpace } = this.#options;
     if (diskSpace?.tryTake() === false) return;
-    const coveredBytes = this.#appliedBytes;
+    const coveredBytes = this.#appliedBytesSinceSnapshot;
     const onDiscarded = (isOutOfSpace: boolean): void => {
       if (job.hasEnded) return;
       this.stop();
-      this.#appliedBytes += coveredBytes;
+      this.#appliedBytesSinceSnapshot += coveredBytes;
       if (isOutOfSpace) diskSpace?.ranOut();
     };
-    this.#appliedBytes = 0;
+    this.#appliedBytesSinceSnapshot = 0;
     this.#appliedBytesAtWaitStart = null;
     const job: SnapshotJob = {
       snapshot: stateMachine.snapshot(),
       writer: store.create(index, term, onDiscarded),
       startedMs: clock.nowMs(),
-      expectedBytes: diskSpace?.expectedBytes ?? this.#options.snapshotBytes(),
-      bytes: 0,
+      expectedBytes: diskSpace?.expectedSnapshotBytes ?? this.#options.snapshotBytes(),
+      writtenBytes: 0,
       stallDetector: new ApplyStallDetector(clock.nowMs()),
       pauseTimer: null,
       isIoInFlight: false,
       hasEnded: false,
     };
     this.#job = job;
-    this.#schedule(job);
+    this.#scheduleNextChunk(job);
   }
 
-  #schedule(job: SnapshotJob): void {
+  #scheduleNextChunk(job: SnapshotJob): void {
     const { clock } = this.#options;
     job.pauseTimer?.cancel();
     job.pauseTimer = null;
@@ -324,40 +337,41 @@ export class SnapshotTaker {
       if (job.hasEnded) return;
       // Do not pause once the log nears its growth allowance: the writes may be stalled because
       // they are waiting for this snapshot.
-      const isNearAllowance = 2 * this.#appliedBytes > (this.logGrowth?.releasedBytes ?? 0);
-      const mayPause = job.bytes >= PAUSE_FROM_BYTES && !isNearAllowance;
+      const isNearAllowance =
+        2 * this.#appliedBytesSinceSnapshot > (this.logGrowth?.allowedSoFarBytes ?? 0);
+      const mayPause = job.writtenBytes >= MIN_BYTES_BEFORE_PAUSING && !isNearAllowance;
       const pauseMs = mayPause ? job.stallDetector.stallRemainingMs(clock.nowMs()) : 0;
       if (pauseMs === 0) this.#writeChunk(job);
-      else job.pauseTimer = clock.after(pauseMs, () => this.#schedule(job));
+      else job.pauseTimer = clock.after(pauseMs, () => this.#scheduleNextChunk(job));
     });
   }
 
   #writeChunk(job: SnapshotJob): void {
     const { snapshot, writer } = job;
-    const filling = snapshot?.fill?.(this.#options.clock) ?? null;
-    if (filling !== null) {
-      void filling.then(() => this.#schedule(job));
+    const dataReady = snapshot?.fill?.(this.#options.clock) ?? null;
+    if (dataReady !== null) {
+      void dataReady.then(() => this.#scheduleNextChunk(job));
       return;
     }
     const behindBytes = Math.min(
-      WRITE_SPEED_FACTOR * this.#appliedBytes - job.bytes,
-      GROWN_CHUNK_MAX_BYTES,
+      WRITE_SPEED_FACTOR * this.#appliedBytesSinceSnapshot - job.writtenBytes,
+      CHUNK_UNDER_LOAD_MAX_BYTES,
     );
     const chunk = snapshot?.read(Math.max(CHUNK_BYTES, behindBytes)) ?? null;
     if (chunk === null) {
-      release(job);
+      releaseStateSnapshot(job);
       const check = new SnapshotCheck(this.#options.stateMachine);
       this.#runIo(
         job,
         (done) => writer.finish(done, check),
-        () => this.#finished(job, check.failure),
+        () => this.#onWriteFinished(job, check.failure),
       );
     } else {
-      job.bytes += chunk.length;
+      job.writtenBytes += chunk.length;
       this.#runIo(
         job,
         (done) => writer.write(chunk, done),
-        () => this.#schedule(job),
+        () => this.#scheduleNextChunk(job),
       );
     }
   }
@@ -371,9 +385,9 @@ export class SnapshotTaker {
     });
   }
 
-  #finished(job: SnapshotJob, failure: string | null): void {
+  #onWriteFinished(job: SnapshotJob, failure: string | null): void {
     const { clock, random, onTaken, onRejected } = this.#options;
-    const { writer, bytes, startedMs } = job;
+    const { writer, writtenBytes, startedMs } = job;
     this.#job = null;
     job.hasEnded = true;
     if (failure !== null) {
@@ -381,14 +395,17 @@ export class SnapshotTaker {
       onRejected?.(writer.name, failure);
       return;
     }
-    const percent = bytes < JITTER_FROM_BYTES ? 0 : random.below(JITTER_PERCENT + 1);
+    const percent = writtenBytes < JITTER_MIN_SNAPSHOT_BYTES ? 0 : random.below(JITTER_PERCENT + 1);
     this.#jitterFactor = 1 - percent / 100;
-    const isNeeded = onTaken(writer.name, { bytes, durationMs: clock.nowMs() - startedMs });
+    const isNeeded = onTaken(writer.name, {
+      bytes: writtenBytes,
+      durationMs: clock.nowMs() - startedMs,
+    });
     if (!isNeeded) writer.abort();
   }
 }
 
-function release(job: SnapshotJob): void {
+function releaseStateSnapshot(job: SnapshotJob): void {
   job.snapshot?.release();
   job.snapshot = null;
 }

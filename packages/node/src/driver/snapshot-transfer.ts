@@ -95,8 +95,8 @@ export class SnapshotTransfer {
   get isReady(): boolean {
     const isWindowOpen =
       this.#sentBytes - this.#storedBytes < WINDOW_CHUNKS * this.#options.chunkMaxBytes;
-    const isIdle = !this.#isClosed && !this.#isReading && !this.#isAllSent;
-    return this.#isReachable && isIdle && isWindowOpen;
+    const canReadMore = !this.#isClosed && !this.#isReading && !this.#isAllSent;
+    return this.#isReachable && canReadMore && isWindowOpen;
   }
 
   /** Reads the next chunk and calls `send` once, unless the transfer is closed in the meantime. */

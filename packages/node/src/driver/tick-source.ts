@@ -17,7 +17,7 @@ export interface TickSourceOptions {
    * Lets the timer sleep through quiet ticks: those that would only advance counters, and trigger
    * no heartbeat or timeout. If absent, the timer fires for every tick.
    */
-  readonly sleep?: QuietTickReceiver;
+  readonly quietTickReceiver?: QuietTickReceiver;
 }
 
 /**
@@ -47,9 +47,9 @@ export class TickSource {
   #nextTickMs = 0;
   #timer: Timer | null = null;
   /** When the timer is due. */
-  #wakeMs = 0;
+  #timerDueMs = 0;
   /** How many ticks the timer skips, starting at {@link #nextTickMs}. */
-  #quietTicks = 0;
+  #ticksToSkip = 0;
   /**
    * False once the next tick is known not to be quiet. Until that tick is delivered, the timer is
    * left as it is. This spares a busy node from calling `quietTicks` after every input.
@@ -63,28 +63,28 @@ export class TickSource {
   /** The first tick comes one interval from now. */
   start(): void {
     this.#nextTickMs = this.#options.clock.nowMs() + this.#options.intervalMs;
-    this.#arm();
+    this.#setTimer();
   }
 
   /** No tick is delivered after this. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#quietTicks = 0;
+    this.#ticksToSkip = 0;
     this.#maySleep = false;
   }
 
   /**
    * Reports the quiet ticks that have been skipped so far. Call it before passing an input to the
    * Raft core. Returns true if the timer was skipping ticks. The caller must then call
-   * {@link sleep} in the same event loop iteration, to set the timer again.
+   * {@link quietTickReceiver} in the same event loop iteration, to set the timer again.
    */
   wake(): boolean {
-    if (this.#quietTicks === 0) return false;
-    const count = Math.min(this.#dueTicks(), this.#quietTicks);
-    this.#quietTicks = 0;
+    if (this.#ticksToSkip === 0) return false;
+    const count = Math.min(this.#dueTicks(), this.#ticksToSkip);
+    this.#ticksToSkip = 0;
     this.#nextTickMs += count * this.#options.intervalMs;
-    if (count > 0) this.#options.sleep?.onSkipped(count);
+    if (count > 0) this.#options.quietTickReceiver?.onSkipped(count);
     return true;
   }
 
@@ -94,22 +94,22 @@ export class TickSource {
     // Ticks that are overdue after a stall never count as quiet, so that `burstMaxTicks` applies to
     // them.
     const isLate = this.#dueTicks() > 0;
-    this.#quietTicks = isLate ? 0 : (this.#options.sleep?.quietTicks() ?? 0);
-    this.#maySleep = this.#quietTicks > 0;
+    this.#ticksToSkip = isLate ? 0 : (this.#options.quietTickReceiver?.quietTicks() ?? 0);
+    this.#maySleep = this.#ticksToSkip > 0;
     const hasWakeTimeChanged =
-      Math.abs(this.#plannedWakeMs - this.#wakeMs) > this.#options.intervalMs / 2;
-    if (isLate || hasWakeTimeChanged) this.#arm();
+      Math.abs(this.#plannedWakeMs - this.#timerDueMs) > this.#options.intervalMs / 2;
+    if (isLate || hasWakeTimeChanged) this.#setTimer();
   }
 
   get #plannedWakeMs(): number {
-    return this.#nextTickMs + this.#quietTicks * this.#options.intervalMs;
+    return this.#nextTickMs + this.#ticksToSkip * this.#options.intervalMs;
   }
 
-  #arm(): void {
+  #setTimer(): void {
     const { clock } = this.#options;
     this.#timer?.cancel();
-    this.#wakeMs = this.#plannedWakeMs;
-    this.#timer = clock.after(Math.max(0, this.#wakeMs - clock.nowMs()), () => this.#fire());
+    this.#timerDueMs = this.#plannedWakeMs;
+    this.#timer = clock.after(Math.max(0, this.#timerDueMs - clock.nowMs()), () => this.#fire());
   }
 
   #fire(): void {
@@ -118,8 +118,8 @@ export class TickSource {
     this.wake();
     const due = this.#dueTicks();
     if (due === 0) {
-      this.#arm();
-    } else if (due === 1 && !this.#startsElection(due)) {
+      this.#setTimer();
+    } else if (due === 1 && !this.#wouldStartElection(due)) {
       this.#deliver();
     } else {
       // Wait two event loop iterations. Data that arrived during the stall may not be read from the
@@ -140,9 +140,9 @@ export class TickSource {
     const count = Math.min(due, burstMaxTicks);
     for (let delivered = 0; delivered < count && this.#timer !== null; delivered++) tick();
     if (this.#timer === null) return;
-    this.#quietTicks = this.#options.sleep?.quietTicks() ?? 0;
-    this.#maySleep = this.#quietTicks > 0;
-    this.#arm();
+    this.#ticksToSkip = this.#options.quietTickReceiver?.quietTicks() ?? 0;
+    this.#maySleep = this.#ticksToSkip > 0;
+    this.#setTimer();
   }
 
   #dueTicks(): number {
@@ -151,7 +151,7 @@ export class TickSource {
     return lateMs < 0 ? 0 : 1 + Math.floor(lateMs / intervalMs);
   }
 
-  #startsElection(ticks: number): boolean {
+  #wouldStartElection(ticks: number): boolean {
     const ticksLeft = this.#options.ticksUntilElection();
     return ticksLeft !== null && ticksLeft <= ticks;
   }

@@ -5,37 +5,38 @@ import { answersQueries } from "../kv/application-query.ts";
 import { loadsChunks } from "../kv/hosted-application.ts";
 import { systemClock } from "../server/system-clock.ts";
 
-const ASYNC_HINTS: Readonly<Record<string, string>> = {
+const MUST_BE_SYNC_HINTS: Readonly<Record<string, string>> = {
   save: ", or a generator of chunks",
   load: ": to load asynchronously, replace it with loadChunks",
 };
 
-const inUse = new WeakSet<AnyApplication>();
+const claimedApplications = new WeakSet<AnyApplication>();
 /** The state that each object had before its first node started. Null: it could not be saved. */
 const initialStates = new WeakMap<AnyApplication, Uint8Array[] | null>();
 
 /**
- * Reserves `application` for one node and returns the function that releases it. A node replays its log
- * at every start, so an object that an earlier node has used is first reset to its initial state.
+ * Reserves `application` for one node and returns the function that releases it. A node replays its
+ * log at every start, so an object that an earlier node has used is first reset to its initial
+ * state.
  *
  * @throws TypeError when it is not a valid application, is in use, or cannot be reset.
  * @throws ApplicationError when the reset fails.
  */
 export async function claimApplication(application: AnyApplication): Promise<() => void> {
-  validate(application);
-  if (inUse.has(application)) {
+  validateApplication(application);
+  if (claimedApplications.has(application)) {
     throw new TypeError(
       "this application object is in use by a running node: give each node its own",
     );
   }
-  inUse.add(application);
+  claimedApplications.add(application);
   try {
     await resetApplication(application);
   } catch (error) {
-    inUse.delete(application);
+    claimedApplications.delete(application);
     throw error;
   }
-  return () => inUse.delete(application);
+  return () => claimedApplications.delete(application);
 }
 
 /**
@@ -60,17 +61,19 @@ export async function resetApplication(application: AnyApplication): Promise<voi
  * Checks the application's methods and its `hashVersion`.
  * @throws TypeError if one is invalid.
  */
-export function validate(application: AnyApplication): void {
+export function validateApplication(application: AnyApplication): void {
   const methods = Object(application) as Record<string, unknown>;
-  const load = loadsChunks(methods) ? "loadChunks" : "load";
-  const optional = methods["hash"] === undefined ? [] : ["hash"];
-  if (answersQueries(methods)) optional.push("query");
-  for (const name of ["apply", "save", load, ...optional]) {
+  const loadMethodName = loadsChunks(methods) ? "loadChunks" : "load";
+  const optionalMethodNames = methods["hash"] === undefined ? [] : ["hash"];
+  if (answersQueries(methods)) optionalMethodNames.push("query");
+  for (const name of ["apply", "save", loadMethodName, ...optionalMethodNames]) {
     const method = methods[name];
     if (typeof method !== "function") throw new TypeError(`application.${name} must be a function`);
     if (name === "loadChunks" || (name === "save" && types.isGeneratorFunction(method))) continue;
     if (types.isAsyncFunction(method) || types.isGeneratorFunction(method)) {
-      throw new TypeError(`application.${name} must be synchronous${ASYNC_HINTS[name] ?? ""}`);
+      throw new TypeError(
+        `application.${name} must be synchronous${MUST_BE_SYNC_HINTS[name] ?? ""}`,
+      );
     }
   }
   validateHashVersion(application);

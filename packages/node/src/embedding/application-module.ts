@@ -2,11 +2,11 @@ import { statSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { ConfigError } from "../config/config-error.ts";
 import type { AnyApplication } from "../kv/application.ts";
-import { validate } from "./application-claim.ts";
+import { validateApplication } from "./application-claim.ts";
 
 const EXPORT_EXAMPLE = "export default () => new MyApplication()";
-const RUN_REMEDY = "run it with node to see where";
-const LINKED_SENTINEL = "linked";
+const LOAD_FAILURE_REMEDY = "run it with node to see where";
+const LINK_SUCCESS_SENTINEL = "linked";
 
 /**
  * Loads the module whose path is given in the setting `app`. The module's default export is an
@@ -18,7 +18,7 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
   const module = await withConfigError(
     path,
     "failed to load",
-    RUN_REMEDY,
+    LOAD_FAILURE_REMEDY,
     () => import(pathToFileURL(path).href) as Promise<{ default?: { default?: unknown } }>,
   );
   // A module that was compiled to CommonJS has its default export one level down.
@@ -31,7 +31,7 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
       if (exported === undefined) throw new Error("it has no default export");
       const created =
         typeof exported === "function" ? await (exported as () => unknown)() : exported;
-      validate(created as AnyApplication);
+      validateApplication(created as AnyApplication);
       return created as AnyApplication;
     },
   );
@@ -47,21 +47,21 @@ export async function checkApplicationModule(path: string): Promise<void> {
   // Import a generated module with two imports: first a module that only throws, then the
   // application. JavaScript parses and links both before it evaluates either. So if the sentinel is
   // thrown, the application was linked successfully, but never ran.
-  const [throwingModule, target] = [
-    moduleUrl(`throw "${LINKED_SENTINEL}";`),
+  const [throwingModule, applicationUrl] = [
+    toDataUrl(`throw "${LINK_SUCCESS_SENTINEL}";`),
     pathToFileURL(path).href,
   ];
-  const source = `import ${JSON.stringify(throwingModule)}; import application from ${JSON.stringify(target)};`;
-  await withConfigError(path, "failed to load", RUN_REMEDY, () =>
-    import(moduleUrl(source)).catch((error: unknown) => {
-      if (error === LINKED_SENTINEL) return;
-      const lacksExport = String(error).includes(`${target}' does not provide an export`);
+  const source = `import ${JSON.stringify(throwingModule)}; import application from ${JSON.stringify(applicationUrl)};`;
+  await withConfigError(path, "failed to load", LOAD_FAILURE_REMEDY, () =>
+    import(toDataUrl(source)).catch((error: unknown) => {
+      if (error === LINK_SUCCESS_SENTINEL) return;
+      const lacksExport = String(error).includes(`${applicationUrl}' does not provide an export`);
       throw lacksExport ? new Error(`it has no default export, such as ${EXPORT_EXAMPLE}`) : error;
     }),
   );
 }
 
-function moduleUrl(source: string): string {
+function toDataUrl(source: string): string {
   return `data:text/javascript,${encodeURIComponent(source)}`;
 }
 
@@ -80,14 +80,14 @@ function requireFile(path: string): Promise<void> {
 
 async function withConfigError<T>(
   path: string,
-  what: string,
+  failureText: string,
   remedy: string,
   step: () => T,
 ): Promise<Awaited<T>> {
   try {
     return await step();
   } catch (error) {
-    const problem = `${path} ${what}: ${error instanceof Error ? error.message : String(error)}`;
+    const problem = `${path} ${failureText}: ${error instanceof Error ? error.message : String(error)}`;
     throw Object.assign(new ConfigError([{ key: "app", problem, remedy }]), { cause: error });
   }
 }

@@ -5,17 +5,17 @@ import { normalizeName, findSimilarSetting } from "../config/settings.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Maps each option to the names that users may mistakenly write for it, separated by spaces. */
-type Spellings = Readonly<Record<string, string>>;
+type MistakenNames = Readonly<Record<string, string>>;
 
-const SHARED_SPELLINGS: Spellings = {
+const SHARED_MISTAKEN_NAMES: MistakenNames = {
   application: "stateMachine fsm",
   settings: "setting",
   onFailure: "onError onFail",
   restoreFrom: "restore restoreFile fromBackup",
 };
 
-const NODE_SPELLINGS: Spellings = {
-  ...SHARED_SPELLINGS,
+const NODE_MISTAKEN_NAMES: MistakenNames = {
+  ...SHARED_MISTAKEN_NAMES,
   id: "name nodeId nodeName",
   members: "peers nodes initialCluster endpoints",
   dataDirectory: "dataDir dataPath dir directory",
@@ -27,8 +27,8 @@ const NODE_SPELLINGS: Spellings = {
   etcdListen: "etcdApi listenClientUrls",
 };
 
-const CLUSTER_SPELLINGS: Spellings = {
-  ...SHARED_SPELLINGS,
+const CLUSTER_MISTAKEN_NAMES: MistakenNames = {
+  ...SHARED_MISTAKEN_NAMES,
   size: "nodes nodeCount count members replicas clusterSize",
   secure: "",
   daemons: "",
@@ -40,10 +40,10 @@ const CLUSTER_SPELLINGS: Spellings = {
  * These cause only a warning, because a program that passes its whole configuration object may use
  * the same names for its own log, server or app.
  */
-const AMBIGUOUS_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
+const WARN_ONLY_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 
 /** Settings that `startCluster` chooses itself for each node. */
-const MANAGED_SETTINGS = ["name", "data-dir", "initial-cluster"];
+const SETTINGS_CHOSEN_BY_CLUSTER = ["name", "data-dir", "initial-cluster"];
 
 /**
  * @throws ConfigError for a property that looks like an option of `startNode`, but would be
@@ -51,7 +51,7 @@ const MANAGED_SETTINGS = ["name", "data-dir", "initial-cluster"];
  */
 export function checkNodeOptions(options: unknown): void {
   const fields = requireObject(options);
-  const faults = ignoredOptions(fields, NODE_SPELLINGS);
+  const faults = checkForIgnoredOptions(fields, NODE_MISTAKEN_NAMES);
   const clusterId = settingsOf(fields)["cluster-id"] ?? "quorate";
   if (fields["clusterId"] === undefined && clusterId !== "quorate") {
     const problem = "has no effect in settings; use the option clusterId";
@@ -72,14 +72,14 @@ export function checkNodeOptions(options: unknown): void {
     const problem = "cannot be set together with the option application";
     faults.push({ key: "app", problem, remedy: "leave out one of them" });
   }
-  faults.push(...restoreFaults(fields));
+  faults.push(...checkRestoreFrom(fields));
   if (faults.length > 0) throw new ConfigError(faults);
 }
 
 /** @throws ConfigError as {@link checkNodeOptions} does, for `startCluster`. */
 export function checkClusterOptions(options: unknown): void {
   const fields = requireObject(options);
-  const faults = ignoredOptions(fields, CLUSTER_SPELLINGS);
+  const faults = checkForIgnoredOptions(fields, CLUSTER_MISTAKEN_NAMES);
   const size = fields["size"] ?? 3;
   if (!Number.isInteger(Number(size))) {
     faults.push({
@@ -98,14 +98,14 @@ export function checkClusterOptions(options: unknown): void {
     faults.push({ key: "application", problem, remedy });
   }
   const givenNames = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
-  for (const key of givenNames.filter((name) => isManaged(name, fields))) {
+  for (const key of givenNames.filter((name) => isChosenByCluster(name, fields))) {
     const problem = "has no effect, because startCluster chooses names, ports and directories";
     faults.push({ key, problem, remedy: "startNode, which takes all three" });
   }
   if (faults.length > 0) throw new ConfigError(faults);
 }
 
-function restoreFaults(fields: Fields): ConfigFault[] {
+function checkRestoreFrom(fields: Fields): ConfigFault[] {
   const path = fields["restoreFrom"];
   if (path === undefined) return [];
   if (typeof path !== "string" || path === "") {
@@ -122,8 +122,8 @@ function restoreFaults(fields: Fields): ConfigFault[] {
     }));
 }
 
-function isManaged(name: string, fields: Fields): boolean {
-  if (Object.hasOwn(settingsOf(fields), name)) return MANAGED_SETTINGS.includes(name);
+function isChosenByCluster(name: string, fields: Fields): boolean {
+  if (Object.hasOwn(settingsOf(fields), name)) return SETTINGS_CHOSEN_BY_CLUSTER.includes(name);
   return ["datadir", "datadirectory", "baseport", "ports"].includes(normalizeName(name));
 }
 
@@ -143,30 +143,33 @@ function settingsOf(fields: Fields): Fields {
  * Finds properties that resemble an option or a setting but would be ignored. Such a property is
  * tolerated if the real option or setting is given too.
  */
-function ignoredOptions(fields: Fields, spellings: Spellings): ConfigFault[] {
+function checkForIgnoredOptions(
+  fields: Fields,
+  mistakenNamesByOption: MistakenNames,
+): ConfigFault[] {
   return Object.keys(fields).flatMap((key) => {
-    if (Object.hasOwn(spellings, key) || (fields[key] ?? null) === null) return [];
-    const option = findSimilarOption(key, spellings);
+    if (Object.hasOwn(mistakenNamesByOption, key) || (fields[key] ?? null) === null) return [];
+    const option = findSimilarOption(key, mistakenNamesByOption);
     if (option !== undefined) {
       const problem = `is not an option; write ${option}`;
       return fields[option] === undefined ? [{ key, problem, remedy: option }] : [];
     }
     const setting = findSimilarSetting(key);
-    if (setting === undefined || MANAGED_SETTINGS.includes(setting)) return [];
+    if (setting === undefined || SETTINGS_CHOSEN_BY_CLUSTER.includes(setting)) return [];
     if (Object.hasOwn(settingsOf(fields), setting)) return [];
     if (setting === "app" && typeof fields[key] !== "string") return [];
     const remedy = `settings: { "${setting}": ${show(fields[key])} }`;
     const problem = `is not an option; write ${remedy}`;
-    if (!AMBIGUOUS_SETTINGS.has(setting)) return [{ key, problem, remedy }];
+    if (!WARN_ONLY_SETTINGS.has(setting)) return [{ key, problem, remedy }];
     process.emitWarning(`${key} ${problem} if it is meant for Quorate`);
     return [];
   });
 }
 
-function findSimilarOption(key: string, spellings: Spellings): string | undefined {
+function findSimilarOption(key: string, mistakenNamesByOption: MistakenNames): string | undefined {
   const isLike = (name: string): boolean =>
     name !== "" && normalizeName(name) === normalizeName(key);
-  return Object.entries(spellings).find(([option, misspellings]) =>
-    [option, ...misspellings.split(" ")].some(isLike),
+  return Object.entries(mistakenNamesByOption).find(([option, mistakenNames]) =>
+    [option, ...mistakenNames.split(" ")].some(isLike),
   )?.[0];
 }

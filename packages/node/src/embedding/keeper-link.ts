@@ -16,7 +16,7 @@ export class KeeperLink {
   readonly #pending = new Map<number, Deferred<unknown>>();
   readonly #closed: Promise<void>;
   #lastId = 0;
-  #folder: string | null = null;
+  #dataFolder: string | null = null;
   #stderr = "";
   /** Why no more calls are possible, or null while the link is open. */
   #closeReason: string | null = null;
@@ -34,7 +34,7 @@ export class KeeperLink {
       .on("error", () => undefined)
       .on("line", (line) => {
         const { id, result, error, folder } = JSON.parse(line) as KeeperReply;
-        if (folder !== undefined) this.#folder = folder;
+        if (folder !== undefined) this.#dataFolder = folder;
         else if (id === undefined) setImmediate(onFailure, new Error(error));
         else if (error === undefined) this.#pending.get(id)?.resolve(result);
         else this.#pending.get(id)?.reject(new Error(error));
@@ -44,8 +44,8 @@ export class KeeperLink {
     child.once("exit", (code) => code === 0 || killGroup(child));
     this.#closed = new Promise((resolve) => child.once("close", resolve)).then(async () => {
       const why = this.#stderr === "" ? "it was killed. Start a new cluster" : this.#stderr.trim();
-      this.#end(`the process that runs the cluster's daemons has exited: ${why}`);
-      if (this.#folder !== null) await rm(this.#folder, { recursive: true, force: true });
+      this.#rejectAllCalls(`the process that runs the cluster's daemons has exited: ${why}`);
+      if (this.#dataFolder !== null) await rm(this.#dataFolder, { recursive: true, force: true });
     });
   }
 
@@ -68,12 +68,14 @@ export class KeeperLink {
 
   /** Resolves once the daemons and their data are gone. */
   close(): Promise<void> {
-    this.#end("the cluster has been stopped: await its calls before stop(), or start a new one");
+    this.#rejectAllCalls(
+      "the cluster has been stopped: await its calls before stop(), or start a new one",
+    );
     this.#socket.end();
     return this.#closed;
   }
 
-  #end(why: string): void {
+  #rejectAllCalls(why: string): void {
     this.#closeReason ??= why;
     for (const reply of this.#pending.values()) reply.reject(new Error(this.#closeReason));
   }

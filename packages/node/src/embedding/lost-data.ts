@@ -5,7 +5,7 @@ import { MemberProbe } from "../membership/member-probe.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { PeerRefusal } from "../server/assembly-options.ts";
 import { StorageError } from "../storage/index.ts";
-import { excludesDialer } from "../transport/copy-refusal.ts";
+import { isRefusedAsCopy } from "../transport/copy-refusal.ts";
 
 /** A first start waits this long for members that are unreachable. */
 const PROBE_TIMEOUT_MS = 1000;
@@ -37,7 +37,7 @@ export async function explainRefusal(
   { peer, refusal, hasOrigin }: PeerRefusal,
   dialer: Dialer,
 ): Promise<StorageError | null> {
-  if (excludesDialer(refusal)) return refusedCopyError(config, peer, refusal);
+  if (isRefusedAsCopy(refusal)) return refusedCopyError(config, peer, refusal);
   // `otherHistory` means that the two nodes belong to separately bootstrapped clusters. If only the
   // peer has an origin, the peer's cluster is the established one. This node must have lost its
   // data and bootstrapped again.
@@ -68,7 +68,7 @@ async function findMembersWithOrigin(config: NodeConfig, dialer: Dialer): Promis
   const otherMembers = initialCluster.filter(({ id }) => id !== nodeId);
   const hellos = await Promise.all(
     otherMembers.map(async ({ id, address }) => {
-      const answer = await probe.ask(id, address);
+      const answer = await probe.probe(id, address);
       return answer.kind === "answered" ? answer.hello : null;
     }),
   );

@@ -52,13 +52,13 @@ async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<Quorat
   const hasData = isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null;
   const controller = new AbortController();
   const { signal } = controller;
-  const fail = (error: unknown): null => {
+  const abortWith = (error: unknown): null => {
     controller.abort(error);
     return null;
   };
   const [server] = await Promise.all([
-    job.launch(signal).catch(fail),
-    hasData ? null : restore(backup, job, signal).catch(fail),
+    job.launch(signal).catch(abortWith),
+    hasData ? null : restore(backup, job, signal).catch(abortWith),
   ]);
   // Fail if the node has other data. Silently ignoring `restoreFrom` would let the operator believe
   // that the backup was restored.
@@ -67,7 +67,7 @@ async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<Quorat
     server.status().lastLogIndex > 0 &&
     !isRestoredFrom(server.origin, backup.id)
   ) {
-    fail(
+    abortWith(
       restoreError(
         `${config.dataDirectory} holds data that is not from this backup`,
         HAS_DATA_REMEDY,

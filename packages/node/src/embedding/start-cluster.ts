@@ -41,7 +41,7 @@ async function startEmbedded(options: ClusterOptions, portClaim: PortClaim): Pro
   const { size = 3, application, onFailure, restoreFrom } = options;
   const clusterId = options.settings?.["cluster-id"];
   const folder = await mkdtemp(join(tmpdir(), "quorate-cluster-"));
-  const credentials = options.secure === true && (await createKey(folder, clusterId));
+  const credentials = options.secure === true && (await createClusterKeyFile(folder, clusterId));
   const settings =
     credentials === false
       ? options.settings
@@ -73,22 +73,22 @@ async function startEmbedded(options: ClusterOptions, portClaim: PortClaim): Pro
     await rm(folder, { recursive: true, force: true });
   };
   const failure = startResults.find((one) => one.status === "rejected");
-  const [first] = nodes;
-  if (failure !== undefined || first === undefined) {
+  const [firstNode] = nodes;
+  if (failure !== undefined || firstNode === undefined) {
     await stop();
     throw failure?.reason ?? new RangeError("a cluster needs at least one node");
   }
   try {
     // Wait until the cluster is ready: only a leader answers this request, and only once all of the
     // store's features are enabled.
-    await first.client.leases({ timeoutMs: 60_000 });
+    await firstNode.client.leases({ timeoutMs: 60_000 });
   } catch (error) {
     await stop();
     throw error;
   }
   const endpoints = Object.values(members);
   const etcdEndpoints = nodes.flatMap((node) => etcdUrlOf(node));
-  const { client } = first;
+  const { client } = firstNode;
   return {
     nodes,
     endpoints,
@@ -108,7 +108,7 @@ function etcdUrlOf(node: RunningNode): string[] {
 }
 
 /** Returns the key's path. An invalid cluster id is left for `startNode` to report. */
-async function createKey(folder: string, clusterId: unknown): Promise<string> {
+async function createClusterKeyFile(folder: string, clusterId: unknown): Promise<string> {
   const isValid = typeof clusterId === "string" && isIdentifier(clusterId);
   const key = await createKeyOnThread(isValid ? clusterId : "quorate");
   const path = join(folder, "cluster.key");

@@ -61,7 +61,7 @@ export async function startDaemons(options: ClusterOptions): Promise<DaemonClust
     restart: (node) => keeper.call("restart", node),
     pause: (node) => keeper.call("pause", node),
     resume: (node) => keeper.call("resume", node),
-    partition: (...side) => keeper.call("partition", ...side),
+    partition: (...nodesOnOneSide) => keeper.call("partition", ...nodesOnOneSide),
     heal: () => keeper.call("heal"),
     stop,
     [Symbol.asyncDispose]: stop,

@@ -61,33 +61,33 @@ export interface RunningNode extends AsyncDisposable {
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   checkNodeOptions(options);
-  const { id, restoreFrom: path } = options;
+  const { id, restoreFrom: backupPath } = options;
   const config = buildConfig(options);
   const application =
     config.app === undefined ? options.application : await loadApplication(config.app);
   await using resources = new AsyncDisposableStack();
   if (application !== undefined) resources.defer(await claimApplication(application));
-  const destination = openDestination(config);
-  resources.defer(() => destination.close());
-  const log = createLogger(config, destination);
+  const logDestination = openDestination(config);
+  resources.defer(() => logDestination.close());
+  const log = createLogger(config, logDestination);
   const tls = await openTlsMaterial(config, { clock: systemClock, log });
   resources.defer(() => tls?.close());
   const { clusterId, security } = config;
   const isSecure = security?.isSecure ?? false;
-  const probeSecurity = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
-  resources.defer(() => probeSecurity.close());
-  if (config.bootstrap) await requireNoExistingCluster(config, probeSecurity.dialer);
+  const peerProbeSecurity = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
+  resources.defer(() => peerProbeSecurity.close());
+  if (config.bootstrap) await requireNoExistingCluster(config, peerProbeSecurity.dialer);
   const onSealed = (): void => supervisor.restart();
-  const dependencies = { application, log, dialer: probeSecurity.dialer, onSealed };
+  const dependencies = { application, log, dialer: peerProbeSecurity.dialer, onSealed };
   const start = (signal?: AbortSignal): Promise<QuorateServer> =>
     launch(config, options, { ...dependencies, tls, signal });
   const credentials = clientSecurityOptions(config, options);
   const supervisor: NodeSupervisor = new NodeSupervisor(
-    await (path === undefined
+    await (backupPath === undefined
       ? start()
-      : launchRestored({ path, config, credentials, launch: start })),
+      : launchRestored({ path: backupPath, config, credentials, launch: start })),
     {
-      onFailure: options.onFailure ?? reportUnhandled,
+      onFailure: options.onFailure ?? defaultOnFailure,
       launch: async (signal) => {
         if (application !== undefined) await resetApplication(application);
         // Reopen the TLS material, because the previous server closed it when it stopped.
@@ -122,7 +122,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       return supervisor.failure;
     },
     status: () => supervisor.status(),
-    caughtUp: (limits) => caughtUp(supervisor, limits),
+    caughtUp: (requestOptions) => caughtUp(supervisor, requestOptions),
     stop,
     [Symbol.asyncDispose]: stop,
   };
@@ -176,7 +176,7 @@ interface LaunchDependencies {
 
 async function launch(
   config: NodeConfig,
-  { onFailure = reportUnhandled }: NodeOptions,
+  { onFailure = defaultOnFailure }: NodeOptions,
   { application, log, tls, dialer, signal, onSealed }: LaunchDependencies,
 ): Promise<QuorateServer> {
   const server: QuorateServer = await startServer(config, {
@@ -218,7 +218,7 @@ function clientSecurityOptions(
   return source.kind === "clusterKey" ? { credentials: source.path } : { tls: { ca: source.ca } };
 }
 
-function reportUnhandled(error: Error): void {
+function defaultOnFailure(error: Error): void {
   // A storage error, such as lost data, only causes a warning. Throwing it would crash the host
   // program again at every restart.
   if (error instanceof StorageError) process.emitWarning(error);

@@ -18,7 +18,7 @@ export class Gates {
   readonly #crash: (gate: Gate) => void;
   #gates: readonly Gate[] = [];
   /** Each callback runs a held message through the gates again. */
-  #held: (() => void)[] = [];
+  #heldMessageRetries: (() => void)[] = [];
   #heldBytes = 0;
   #afterRelease: () => void = () => undefined;
 
@@ -32,40 +32,45 @@ export class Gates {
 
   /** Replaces all gates. Held messages that no new gate matches are released in order. */
   set(gates: readonly Gate[]): void {
-    const held = this.#held;
+    const retries = this.#heldMessageRetries;
     this.#gates = gates;
-    this.#held = [];
+    this.#heldMessageRetries = [];
     this.#heldBytes = 0;
-    for (const retry of held) retry();
-    if (held.length > 0) this.#afterRelease();
+    for (const retry of retries) retry();
+    if (retries.length > 0) this.#afterRelease();
   }
 
   /**
    * Runs `message` through the gates, which call `pass` now, later or never. `peer` is null for a
    * client.
    */
-  meet<M extends WireMessage>(
+  intercept<M extends WireMessage>(
     direction: Gate["direction"],
     peer: NodeId | null,
     message: M,
     pass: (message: M) => void,
   ): void {
     const gate = this.#gates.find(
-      (one) => one.direction === direction && (one.peer ?? peer) === peer && matches(one, message),
+      (candidate) =>
+        candidate.direction === direction &&
+        (candidate.peer ?? peer) === peer &&
+        matches(candidate, message),
     );
-    const isFull = gate?.action === "hold" && this.#heldBytes >= HELD_MAX_BYTES;
-    if (gate === undefined || (isFull && peer === null)) pass(message);
+    const isHoldBufferFull = gate?.action === "hold" && this.#heldBytes >= HELD_MAX_BYTES;
+    if (gate === undefined || (isHoldBufferFull && peer === null)) pass(message);
     else if (gate.action === "crash") this.#crash(gate);
-    else if (gate.action === "hold" && !isFull) {
+    else if (gate.action === "hold" && !isHoldBufferFull) {
       // Copy the message: its bytes may be a view of the socket's read buffer.
       const body = encodeFrame(message).subarray(FRAME_PREFIX_BYTES);
       this.#heldBytes += body.length + HELD_OVERHEAD_BYTES;
-      this.#held.push(() => this.meet(direction, peer, decodeBody(body) as M, pass));
+      this.#heldMessageRetries.push(() =>
+        this.intercept(direction, peer, decodeBody(body) as M, pass),
+      );
     }
   }
 
   /** Wraps `transport`, so that the gates apply to both incoming and outgoing messages. */
-  around(transport: Transport): Transport {
+  wrapTransport(transport: Transport): Transport {
     return {
       start: (handlers) => {
         this.#afterRelease = () => handlers.onBatchEnd();
@@ -74,17 +79,17 @@ export class Gates {
           onMessage: (from, message) => {
             if (this.isEmpty) handlers.onMessage(from, message);
             else {
-              this.meet("from", from, message, (passed) => handlers.onMessage(from, passed));
+              this.intercept("from", from, message, (passed) => handlers.onMessage(from, passed));
             }
           },
         });
       },
       send: (to, message) => {
         if (this.isEmpty) transport.send(to, message);
-        else this.meet("to", to, message, (passed) => transport.send(to, passed));
+        else this.intercept("to", to, message, (passed) => transport.send(to, passed));
       },
       sendBulk: (to, message) =>
-        this.meet("to", to, message, (passed) => transport.sendBulk(to, passed)),
+        this.intercept("to", to, message, (passed) => transport.sendBulk(to, passed)),
       isDelivering: (to) => transport.isDelivering?.(to) === true,
       isCongested: (peer) => transport.isCongested?.(peer) === true,
       flush: () => transport.flush(),

@@ -3,13 +3,13 @@ import { QuorateError } from "@quorate/wire";
 import { BackupDecoder } from "@quorate/wire/backup";
 import { refuseForMemory } from "@quorate/wire/founding";
 import type { AnyApplication } from "../kv/application.ts";
-import { borrowApplication } from "../kv/application-copy.ts";
+import { preservingApplicationState } from "../kv/application-copy.ts";
 import { HostedApplication, loadsChunks } from "../kv/hosted-application.ts";
 import { ApplicationReader } from "../kv/snapshot/application-records.ts";
 import { queueOf } from "../kv/snapshot/saved-chunks.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { KvState } from "../kv/state/kv-state.ts";
-import { noteDropped } from "../kv/memory/dropped-memory.ts";
+import { reportUnreferenced } from "../kv/memory/dropped-memory.ts";
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../kv/snapshot/kv-snapshot.ts";
@@ -62,8 +62,9 @@ export class BackupLoader {
     const isStreamed = loadsChunks(this.#dependencies.application ?? {});
     // The header does not give the size of the application's state. That state comes last in the
     // file, so once it has begun, all remaining bytes belong to it.
-    const readBytes = isStreamed ? 0 : this.#applicationReader.sizeBytes;
-    const applicationBytes = readBytes === 0 ? 0 : readBytes + sizeBytes - this.#receivedBytes;
+    const applicationBytesSoFar = isStreamed ? 0 : this.#applicationReader.sizeBytes;
+    const applicationBytes =
+      applicationBytesSoFar === 0 ? 0 : applicationBytesSoFar + sizeBytes - this.#receivedBytes;
     // Check the memory limit here too. Older versions of the CLI skip this check, and when this
     // node accepted the restore plan, it did not yet know the number of keys.
     const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
@@ -126,17 +127,17 @@ export class BackupLoader {
   ): Promise<void> {
     const { application, clock } = this.#dependencies;
     if (application === undefined || !this.#restorer.hasApplication) return;
-    const chunks = withProgress(drain(this.#applicationReader.chunks));
-    await borrowApplication(application, clock, () =>
+    const chunks = withProgress(consumeChunks(this.#applicationReader.chunks));
+    await preservingApplicationState(application, clock, () =>
       new HostedApplication(application).load(chunks, clock),
     );
   }
 }
 
-function* drain(chunks: Uint8Array[]): Iterable<Uint8Array> {
+function* consumeChunks(chunks: Uint8Array[]): Iterable<Uint8Array> {
   const queue = queueOf(chunks);
   for (let chunk; (chunk = queue.take()) !== null;) {
-    noteDropped(chunk.length);
+    reportUnreferenced(chunk.length);
     yield chunk;
   }
 }
@@ -155,6 +156,6 @@ function* snapshotChunks(
   } finally {
     // Report this state's memory as unused, to prompt a garbage collection. The node is about to
     // start as a member, and will then load a second copy from the snapshot.
-    noteDropped(state.versions.reservedBytes);
+    reportUnreferenced(state.versions.reservedBytes);
   }
 }

@@ -12,10 +12,10 @@ export type ReceiveProgress = Omit<UploadReply, "type" | "requestId">;
 
 export interface BackupReceiverOptions extends RestoreDependencies {
   /** The on-disk staging area that holds the restored state until the cluster is created. */
-  readonly stage: RestoreStaging;
+  readonly restoreStaging: RestoreStaging;
   readonly log: Log;
   /** Called with an unexpected error from the background write. */
-  readonly onBug: (error: unknown) => void;
+  readonly onUnexpectedError: (error: unknown) => void;
 }
 
 /**
@@ -52,7 +52,7 @@ export class BackupReceiver {
    */
   accept(origin: OriginId, plan: RestorePlan, chunk: UploadRequest): ReceiveProgress | string {
     if (this.#attempt?.origin !== origin) this.#attempt = null;
-    const { state } = this.#options.stage;
+    const { state } = this.#options.restoreStaging;
     if (state?.origin === origin) {
       const writtenBytes = this.#attempt?.writtenBytes ?? 0;
       return { receivedBytes: plan.sizeBytes, writtenBytes, stateHash: state.stateHash };
@@ -84,15 +84,15 @@ export class BackupReceiver {
     if (attempt.receivedBytes < plan.sizeBytes) return;
     attempt.loader = null;
     const { initialState, chunks } = loader.finish(origin);
-    const { stage, log, onBug } = this.#options;
+    const { restoreStaging, log, onUnexpectedError } = this.#options;
     const write = async (): Promise<void> => {
       try {
-        if (this.#attempt !== attempt || stage.state?.origin === origin) return;
-        await stage.write(initialState, this.#withProgress(attempt, chunks), async () => {
+        if (this.#attempt !== attempt || restoreStaging.state?.origin === origin) return;
+        await restoreStaging.write(initialState, this.#withProgress(attempt, chunks), async () => {
           await loader.verifyApplicationState((applicationChunks) =>
             this.#withProgress(attempt, applicationChunks),
           );
-          this.#requireCurrent(attempt);
+          this.#throwIfAbandoned(attempt);
         });
         log.info(
           { backup: plan.backupId, stateHash: initialState.stateHash },
@@ -102,18 +102,18 @@ export class BackupReceiver {
         if (this.#attempt === attempt) attempt.failure = messageOrRethrow(error);
       }
     };
-    this.#writing = this.#writing.then(write).catch(onBug);
+    this.#writing = this.#writing.then(write).catch(onUnexpectedError);
   }
 
   *#withProgress(attempt: Attempt, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
     for (const chunk of chunks) {
       yield chunk;
       attempt.writtenBytes += chunk.length;
-      this.#requireCurrent(attempt);
+      this.#throwIfAbandoned(attempt);
     }
   }
 
-  #requireCurrent(attempt: Attempt): void {
+  #throwIfAbandoned(attempt: Attempt): void {
     if (this.#attempt !== attempt) throw new Error("the restore was abandoned");
   }
 }

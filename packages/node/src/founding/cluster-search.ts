@@ -20,13 +20,13 @@ export interface SurveyResult {
 /** Looks for the cluster at the configured addresses, and at those that it learns from others. */
 export class ClusterSearch {
   readonly #caller: NodeCaller;
-  readonly #seeds: readonly string[];
+  readonly #configuredAddresses: readonly string[];
   readonly #ownAddress: string;
   readonly #learnedAddresses = new Set<string>();
 
-  constructor(caller: NodeCaller, seeds: readonly string[], ownAddress: string) {
+  constructor(caller: NodeCaller, configuredAddresses: readonly string[], ownAddress: string) {
     this.#caller = caller;
-    this.#seeds = seeds;
+    this.#configuredAddresses = configuredAddresses;
     this.#ownAddress = ownAddress;
   }
 
@@ -34,7 +34,7 @@ export class ClusterSearch {
    * Adds an address to search. The configured list may be out of date, and an unlisted member also
    * proves that the cluster exists.
    */
-  learn(address: string): void {
+  addAddress(address: string): void {
     if (parseAddress(address) === null) return;
     this.#learnedAddresses.delete(address);
     this.#learnedAddresses.add(address);
@@ -43,7 +43,7 @@ export class ClusterSearch {
   }
 
   async survey(): Promise<SurveyResult> {
-    const addresses = new Set([...this.#seeds, ...this.#learnedAddresses]);
+    const addresses = new Set([...this.#configuredAddresses, ...this.#learnedAddresses]);
     addresses.delete(this.#ownAddress);
     const answers = await Promise.all(
       [...addresses].map((address) => surveyNode(this.#caller, address)),
@@ -58,7 +58,7 @@ export class ClusterSearch {
         status.members.length > 0 && !supersededOrigins.has(hello.origin ?? ""),
     );
     for (const { status } of members) {
-      for (const { address } of status.members) this.learn(address);
+      for (const { address } of status.members) this.addAddress(address);
     }
     const failures = answers.flatMap((answer) => ("status" in answer ? [] : [answer.message]));
     return { members, failures };

@@ -34,7 +34,7 @@ interface AutoJoinOptions {
   readonly log: Log;
 }
 
-export interface WaitingOptions extends AutoJoinOptions {
+export interface WaitingNodeOptions extends AutoJoinOptions {
   readonly directory: WaitingDirectory;
   readonly port: Pick<ListenOptions, "connectionsMax" | "helloTimeoutMs" | "keepAlive">;
   readonly random: Random;
@@ -46,12 +46,12 @@ export interface WaitingOptions extends AutoJoinOptions {
    * Present if `quorate recover` has sealed this node, which means that it has stopped the node and
    * frozen its log. Holds the node's old data and the plan for the new cluster.
    */
-  readonly sealed?: WaitingPortOptions["sealed"];
+  readonly sealedNode?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
   readonly application?: AnyApplication | undefined;
 }
 
-export interface WaitingAssembly {
+export interface AssembledWaitingNode {
   readonly node: WaitingNode;
   /** @throws ListenError if the address is in use. */
   listen(host: string, port: number): Promise<Listener>;
@@ -61,7 +61,7 @@ export interface WaitingAssembly {
  * Wires up a node that has no data yet, and is waiting to form or join a cluster. The caller runs
  * the node, and must close its port before restarting it as a member.
  */
-export function assembleWaitingNode(options: WaitingOptions): WaitingAssembly {
+export function assembleWaitingNode(options: WaitingNodeOptions): AssembledWaitingNode {
   const { identity, clock, security, initialCluster } = options;
   const node = new WaitingNode({
     ...options,
@@ -74,17 +74,17 @@ export function assembleWaitingNode(options: WaitingOptions): WaitingAssembly {
   const clients = new NativeClients(budget, clock, options.port.connectionsMax);
   const waitingPort = new WaitingPort({
     clients,
-    sealed: options.sealed,
+    sealed: options.sealedNode,
     node,
     identity,
     clock,
     security,
     meter: options.meter,
   });
-  security.clients = {
+  security.clientRules = {
     limits: clients.limits(security.hasCertificate),
-    admits: (_hello, address, presented, isEncrypted) =>
-      clients.admits(waitingPort.ownerOf(address, presented), isEncrypted),
+    admits: (_hello, address, presentedCertificate, isEncrypted) =>
+      clients.admits(waitingPort.ownerOf(address, presentedCertificate), isEncrypted),
   };
   security.setMembers(initialCluster.map(({ address }) => address));
   return {
@@ -94,7 +94,7 @@ export function assembleWaitingNode(options: WaitingOptions): WaitingAssembly {
         host,
         port,
         ...options.port,
-        accept: (hello) => waitingPort.replyTo(hello),
+        accept: (hello) => waitingPort.replyToHello(hello),
         onConnection: (connection) => waitingPort.accept(connection),
       }),
   };
@@ -114,8 +114,8 @@ function joinDependencies(options: AutoJoinOptions): {
   const { nodeId, identity, initialCluster, security, stack, autoReplaceMs } = options;
   const hello = { ...clientHello(nodeId, identity.bootId), clusterId: identity.clusterId };
   const timeoutMs = pacedMs(REQUEST_TIMEOUT_MS, isSlow(identity));
-  const caller = { dialer: security.dialer, stack, hello, timeoutMs };
+  const callOptions = { dialer: security.dialer, stack, hello, timeoutMs };
   const seeds = initialCluster.map(({ address }) => address);
-  const search = new ClusterSearch(caller, seeds, identity.address);
+  const search = new ClusterSearch(callOptions, seeds, identity.address);
   return { search, mayReplace: autoReplaceMs !== 0 };
 }

@@ -51,7 +51,7 @@ export class Joiner {
       this.stop();
       return;
     }
-    for (const { address } of status.members) search.learn(address);
+    for (const { address } of status.members) search.addAddress(address);
     const survey = await search.survey();
     if (this.#loop.isStopped) return;
     const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner });

@@ -54,7 +54,9 @@ export function withReservation(
   requested: Reservation,
 ): Reservation[] {
   const { ballot, founders, restore } = requested;
-  const otherReservations = accepted.filter((one) => originOf(one) !== originOf(requested));
+  const otherReservations = accepted.filter(
+    (reservation) => originOf(reservation) !== originOf(requested),
+  );
   return [
     { ballot, founders, ...(restore === undefined ? {} : { restore }) },
     ...otherReservations,

@@ -41,7 +41,9 @@ export interface WaitingNodeOptions extends RestoreDependencies {
    * Present if this node is sealed, which means that `quorate recover` has set its data aside after
    * a lost quorum. Such a node creates a cluster only by the recovery's plan, and never joins one.
    */
-  readonly sealed?: Pick<SealedNode, "text" | "allows" | "upgradeHoldRows"> | undefined;
+  readonly sealedNode?:
+    | Pick<SealedNode, "waitingReason" | "allowsReservation" | "upgradeHoldRows">
+    | undefined;
   readonly directory: WaitingDirectory;
   readonly search: ClusterSearch;
   readonly clock: Clock;
@@ -71,7 +73,7 @@ export class WaitingNode {
   readonly #loop: PollLoop;
   readonly #backupReceiver: BackupReceiver;
   readonly #outcome = Promise.withResolvers<WaitOutcome>();
-  #record: WaitingRecord;
+  #persistedRecord: WaitingRecord;
   #waitReason: WaitingReason = "init";
   #statusText = WAITING_FOR_INIT;
   #needsOperator = false;
@@ -81,14 +83,18 @@ export class WaitingNode {
     const { directory, clock, random } = options;
     this.#options = options;
     this.#loop = new PollLoop(clock, () => this.#pollCluster().catch((error) => this.#fail(error)));
-    const onBug = (error: unknown): void => this.#fail(error);
-    this.#backupReceiver = new BackupReceiver({ ...options, stage: directory.stage, onBug });
-    this.#record = directory.record ?? {
+    const onUnexpectedError = (error: unknown): void => this.#fail(error);
+    this.#backupReceiver = new BackupReceiver({
+      ...options,
+      restoreStaging: directory.stage,
+      onUnexpectedError,
+    });
+    this.#persistedRecord = directory.record ?? {
       incarnation: randomHex(random, 32),
       suffix: randomHex(random, 6),
       reservations: [],
     };
-    if (directory.record === null) directory.save(this.#record);
+    if (directory.record === null) directory.save(this.#persistedRecord);
     this.#waitForRestoreIfReserved();
   }
 
@@ -105,7 +111,7 @@ export class WaitingNode {
    * incarnation.
    */
   get incarnation(): string {
-    return this.#record.incarnation;
+    return this.#persistedRecord.incarnation;
   }
 
   get isStopped(): boolean {
@@ -114,9 +120,12 @@ export class WaitingNode {
 
   get status(): WaitingStatus {
     const { name, initialCluster } = this.#options;
-    const reservation = this.#record.reservations[0] ?? null;
-    const text = (this.#options.sealed?.text ?? this.#statusText).slice(0, TEXT_MAX_UNITS);
-    const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
+    const reservation = this.#persistedRecord.reservations[0] ?? null;
+    const text = (this.#options.sealedNode?.waitingReason ?? this.#statusText).slice(
+      0,
+      TEXT_MAX_UNITS,
+    );
+    const sealed = this.#options.sealedNode === undefined ? {} : { isSealed: true as const };
     const admission =
       this.#waitReason === "admission" ? { needsOperator: this.#needsOperator } : {};
     const common = {
@@ -154,14 +163,14 @@ export class WaitingNode {
 
   /** A member has dialed this node from `address`. */
   notePeerAddress(address: string): void {
-    this.#options.search.learn(address);
+    this.#options.search.addAddress(address);
   }
 
   /**
    * Handles a step of `quorate init`: reserving this node for a new cluster, or creating that
    * cluster. Returns null once the step is durable, or else why the node refuses.
    */
-  handleFoundRequest(request: FoundRequest): string | null {
+  handleInitRequest(request: FoundRequest): string | null {
     if (!this.#checkStillWaiting()) return "is no longer waiting";
     try {
       return request.step === "reserve"
@@ -177,8 +186,10 @@ export class WaitingNode {
    * Accepts a chunk of a backup. `quorate init --from` must first have reserved this node for
    * restoring that backup.
    */
-  upload(request: UploadRequest): ReceiveProgress | Pick<ErrorReply, "code" | "message"> {
-    const [reservation] = this.#record.reservations;
+  acceptBackupChunk(
+    request: UploadRequest,
+  ): ReceiveProgress | Pick<ErrorReply, "code" | "message"> {
+    const [reservation] = this.#persistedRecord.reservations;
     if (
       !this.#checkStillWaiting() ||
       reservation?.ballot !== request.ballot ||
@@ -198,7 +209,7 @@ export class WaitingNode {
   }
 
   get #joiningId(): NodeId {
-    return `${this.#options.name}.${this.#record.suffix}`;
+    return `${this.#options.name}.${this.#persistedRecord.suffix}`;
   }
 
   /**
@@ -206,11 +217,11 @@ export class WaitingNode {
    * request to join, since the new volume may already hold data.
    */
   #checkStillWaiting(): boolean {
-    const { name, directory, sealed, log } = this.#options;
+    const { name, directory, sealedNode, log } = this.#options;
     if (this.#loop.isStopped) return false;
     if (!directory.isCovered()) return true;
-    const next = sealed === undefined ? "starts again on it" : "stops";
-    log.info({}, `a volume has appeared at the data directory of ${name}, which ${next}`);
+    const nextActionText = sealedNode === undefined ? "starts again on it" : "stops";
+    log.info({}, `a volume has appeared at the data directory of ${name}, which ${nextActionText}`);
     this.stop();
     this.#outcome.resolve("covered");
     return false;
@@ -218,9 +229,9 @@ export class WaitingNode {
 
   #reserve(request: FoundRequest): string | null {
     const { name, initialCluster } = this.#options;
-    const { incarnation, reservations } = this.#record;
+    const { incarnation, reservations } = this.#persistedRecord;
     if (this.#waitReason !== "init") return this.#statusText;
-    if (this.#options.sealed?.allows(request) === false) return this.status.text;
+    if (this.#options.sealedNode?.allowsReservation(request) === false) return this.status.text;
     if (!includesFounder(request.founders, { id: name, incarnation })) {
       return "has another data directory than this reservation names";
     }
@@ -230,27 +241,30 @@ export class WaitingNode {
     if (idsOf(request.founders).join() !== idsOf(listedMembers).toSorted().join()) {
       return "has other members in its initial-cluster";
     }
-    const refusal = this.#checkSize(request) ?? checkReservation(reservations, request);
+    const refusal =
+      this.#checkBackupFitsInMemory(request) ?? checkReservation(reservations, request);
     if (refusal !== null) return refusal;
-    this.#save({ ...this.#record, reservations: withReservation(reservations, request) });
+    this.#save({ ...this.#persistedRecord, reservations: withReservation(reservations, request) });
     this.#waitForRestoreIfReserved();
     return null;
   }
 
-  #checkSize({ restore }: Reservation): string | null {
+  #checkBackupFitsInMemory({ restore }: Reservation): string | null {
     if (restore === undefined) return null;
     return refuseForMemory({ ...restore, keys: 0 }, this.#options.memoryLimitBytes);
   }
 
   #waitForRestoreIfReserved(): void {
-    const { restore } = this.#record.reservations[0] ?? {};
+    const { restore } = this.#persistedRecord.reservations[0] ?? {};
     if (restore === undefined) return;
-    for (const { address } of restore.addresses) this.#options.search.learn(address);
-    this.#setWaitReason("init", this.#options.sealed?.text ?? WAITING_FOR_RESTORE);
+    for (const { address } of restore.addresses) this.#options.search.addAddress(address);
+    this.#setWaitReason("init", this.#options.sealedNode?.waitingReason ?? WAITING_FOR_RESTORE);
   }
 
   #createReservedCluster(request: FoundRequest): string | null {
-    if (!isSameReservation(this.#record.reservations[0], request)) return "has another reservation";
+    if (!isSameReservation(this.#persistedRecord.reservations[0], request)) {
+      return "has another reservation";
+    }
     return this.#createCluster(request) ? null : "has not received the whole backup";
   }
 
@@ -264,36 +278,40 @@ export class WaitingNode {
     const { name, log, directory } = this.#options;
     const { founders, restore } = plan;
     const { state } = directory.stage;
-    const id = originOf(plan);
-    if (restore !== undefined && state?.origin !== id) return false;
-    const origin = { id, founders, ...replacing({ replaces: restore?.replaces ?? [] }) };
+    const originId = originOf(plan);
+    if (restore !== undefined && state?.origin !== originId) return false;
+    const origin = { id: originId, founders, ...replacing({ replaces: restore?.replaces ?? [] }) };
     this.#becomeMember({
       nodeId: name,
       configuration: configurationOf({ voters: idsOf(founders), origin }),
       staysLearner: false,
-      peers: this.#options.sealed?.upgradeHoldRows ?? [],
+      peers: this.#options.sealedNode?.upgradeHoldRows ?? [],
       ...(restore === undefined || state === null
         ? {}
         : { restored: { ...state, addresses: restore.addresses } }),
     });
-    const from = restore === undefined ? "" : ` from a backup, at revision ${restore.revision}`;
-    log.info({ origin: id }, `founded the cluster of ${idsOf(founders).join(", ")}${from}`);
+    const restoreNote =
+      restore === undefined ? "" : ` from a backup, at revision ${restore.revision}`;
+    log.info(
+      { origin: originId },
+      `founded the cluster of ${idsOf(founders).join(", ")}${restoreNote}`,
+    );
     return true;
   }
 
   async #pollCluster(): Promise<void> {
     const { name, search } = this.#options;
-    const { reservations } = this.#record;
+    const { reservations } = this.#persistedRecord;
     const survey = withoutSuperseded(await search.survey(), reservations[0]);
     // Discard the survey if a new reservation was made meanwhile, because its replies predate that
     // reservation.
-    if (!this.#checkStillWaiting() || reservations !== this.#record.reservations) return;
-    const membersListingSelf = survey.members.filter(({ status }) =>
+    if (!this.#checkStillWaiting() || reservations !== this.#persistedRecord.reservations) return;
+    const membersListingThisNode = survey.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
     );
-    const plan = findStartedReservation(reservations, membersListingSelf);
+    const plan = findStartedReservation(reservations, membersListingThisNode);
     if (plan !== null && this.#createCluster(plan)) return;
-    if (this.#options.sealed !== undefined) this.#setWaitReason("init", this.status.text);
+    if (this.#options.sealedNode !== undefined) this.#setWaitReason("init", this.status.text);
     else if (survey.members.length > 0) await this.#join(survey);
     else if (reservations[0]?.restore !== undefined) {
       this.#setWaitReason("init", WAITING_FOR_RESTORE);
@@ -327,7 +345,7 @@ export class WaitingNode {
       const needsOperator = typeof reply !== "string" && reply.needsOperator === true;
       this.#setWaitReason("admission", `is waiting to join: ${obstacle}`, needsOperator);
     } else if (reply.state === "retired") {
-      this.#save({ ...this.#record, suffix: randomHex(random, 6) });
+      this.#save({ ...this.#persistedRecord, suffix: randomHex(random, 6) });
     } else {
       const { staysLearner } = reply;
       this.#becomeMember({
@@ -351,12 +369,12 @@ export class WaitingNode {
 
   #save(record: WaitingRecord): void {
     this.#options.directory.save(record);
-    this.#record = record;
+    this.#persistedRecord = record;
   }
 
   #becomeMember(plan: Omit<DirectoryPlan, "incarnation">): void {
     this.stop();
-    this.#options.directory.create({ ...plan, incarnation: this.#record.incarnation });
+    this.#options.directory.create({ ...plan, incarnation: this.#persistedRecord.incarnation });
     this.#outcome.resolve("member");
   }
 

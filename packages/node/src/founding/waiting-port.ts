@@ -16,7 +16,7 @@ import type { NativeClients } from "../api/native/native-clients.ts";
 import { LOGIN_DEADLINE_MS } from "../api/native/request-gate.ts";
 import { RequestAdmission } from "../api/native/request-admission.ts";
 import type { Owner } from "../budget/shares.ts";
-import { blankHello } from "../membership/node-hello.ts";
+import { helloOfNodeWithoutData } from "../membership/node-hello.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { SealedNode } from "../recovery/sealed-node.ts";
 import { EventRing } from "../reports/event-ring.ts";
@@ -61,7 +61,7 @@ export class WaitingPort {
     this.#startedMs = options.clock.nowMs();
   }
 
-  replyTo(hello: Hello): Hello | HelloRefused {
+  replyToHello(hello: Hello): Hello | HelloRefused {
     const { node, identity } = this.#options;
     const { name } = node.status;
     if (hello.clusterId !== null && hello.clusterId !== identity.clusterId) {
@@ -69,7 +69,7 @@ export class WaitingPort {
       const remedy = `use an address of the other cluster, or the cluster id ${identity.clusterId}`;
       return { type: "HelloRefused", code: "wrongCluster", message, remedy };
     }
-    if (hello.role === "client") return blankHello(this.#identity());
+    if (hello.role === "client") return helloOfNodeWithoutData(this.#identity());
     if (hello.advertiseAddress !== null) node.notePeerAddress(hello.advertiseAddress);
     return {
       type: "HelloRefused",
@@ -96,9 +96,9 @@ export class WaitingPort {
 
   accept(connection: Connection): ConnectionHandlers {
     const { clients, clock } = this.#options;
-    const streams = new Map<RequestId, Subscription>();
+    const subscriptions = new Map<RequestId, Subscription>();
     const owner = this.ownerOf(connection.remoteAddress, connection.remoteIdentity);
-    const deadline =
+    const loginTimer =
       owner.kind === "stranger" ? clock.after(LOGIN_DEADLINE_MS, () => connection.close()) : null;
     const memory = clients.add(connection, owner);
     const admission = new RequestAdmission({
@@ -123,7 +123,7 @@ export class WaitingPort {
           return;
         }
         const refusal =
-          this.#checkAccess(connection, message) ?? this.#serve(connection, message, streams);
+          this.#checkAccess(connection, message) ?? this.#serve(connection, message, subscriptions);
         this.#options.meter?.onRequest(message.type, refusal?.code ?? "ok", null);
         if (refusal !== null) connection.send(errorReply(message.requestId, refusal));
       },
@@ -133,13 +133,13 @@ export class WaitingPort {
         admission.update();
       },
       onDrain: () => {
-        memory.recount();
+        memory.recountBuffers();
         admission.update();
       },
       onClose: () => {
-        deadline?.cancel();
+        loginTimer?.cancel();
         admission.close();
-        for (const stream of streams.values()) stream.end();
+        for (const subscription of subscriptions.values()) subscription.end();
       },
     };
   }
@@ -178,28 +178,28 @@ export class WaitingPort {
   #serve(
     connection: Connection,
     request: ClientRequest,
-    streams: Map<RequestId, Subscription>,
+    subscriptions: Map<RequestId, Subscription>,
   ): Refusal | null {
-    if (isRecoveryRequest(request)) return this.#recover(connection, request);
+    if (isRecoveryRequest(request)) return this.#serveRecoveryRequest(connection, request);
     const { node } = this.#options;
     const { name, text } = node.status;
     const { requestId } = request;
     if (request.type === "Status" && (request.member ?? node.id) === node.id) {
       connection.send({ type: "StatusReply", requestId, status: this.#status() });
     } else if (request.type === "Found") {
-      const refusal = node.handleFoundRequest(request);
+      const refusal = node.handleInitRequest(request);
       if (refusal !== null) return { code: "conflict", message: `${name} ${refusal}` };
       connection.send({ type: "FoundReply", requestId });
     } else if (request.type === "Upload") {
-      const progress = node.upload(request);
+      const progress = node.acceptBackupChunk(request);
       if ("code" in progress) return progress;
       connection.send({ type: "UploadReply", requestId, ...progress });
-    } else if (request.type === "Subscribe" && streams.size < SUBSCRIPTIONS_MAX) {
-      streams.get(requestId)?.end();
-      streams.set(requestId, this.#subscribe(connection, request));
+    } else if (request.type === "Subscribe" && subscriptions.size < SUBSCRIPTIONS_MAX) {
+      subscriptions.get(requestId)?.end();
+      subscriptions.set(requestId, this.#subscribe(connection, request));
     } else if (request.type === "Cancel") {
-      streams.get(requestId)?.end();
-      streams.delete(requestId);
+      subscriptions.get(requestId)?.end();
+      subscriptions.delete(requestId);
     } else if (request.type !== "EnableForwarding") {
       // Reply with `noLeader`, because that makes every client retry on other nodes.
       return { code: "noLeader", message: `${name} ${text}` };
@@ -207,7 +207,10 @@ export class WaitingPort {
     return null;
   }
 
-  #recover(connection: Connection, request: RecoverRequest | ReadCopyRequest): Refusal | null {
+  #serveRecoveryRequest(
+    connection: Connection,
+    request: RecoverRequest | ReadCopyRequest,
+  ): Refusal | null {
     const { node, sealed } = this.#options;
     const { requestId } = request;
     if (sealed === undefined) {
@@ -257,14 +260,14 @@ export class WaitingPort {
   #status(): NodeStatus {
     const { node, clock, security } = this.#options;
     const uptimeMs = Math.round(clock.nowMs() - this.#startedMs);
-    const live = { uptimeMs, security: security.status(), waiting: node.status };
-    return { ...BLANK_STATUS, ...this.#identity(), ...live };
+    const currentFields = { uptimeMs, security: security.status(), waiting: node.status };
+    return { ...BLANK_STATUS, ...this.#identity(), ...currentFields };
   }
 }
 
 function errorReply(requestId: RequestId, { code, message }: Refusal): ErrorReply {
-  const rest = { outcome: "notApplied", leaderId: null, leaderAddress: null } as const;
-  return { type: "ErrorReply", requestId, code, message, ...rest };
+  const fixedFields = { outcome: "notApplied", leaderId: null, leaderAddress: null } as const;
+  return { type: "ErrorReply", requestId, code, message, ...fixedFields };
 }
 
 function isRecoveryRequest(request: ClientRequest): request is RecoverRequest | ReadCopyRequest {

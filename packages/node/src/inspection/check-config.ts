@@ -6,7 +6,7 @@ import type { NodeConfig } from "../config/node-config.ts";
 import { checkApplicationModule } from "../embedding/application-module.ts";
 import { checkTlsMaterial } from "../security/tls-material.ts";
 import { isBootstrapped } from "../storage/index.ts";
-import { withOwnName } from "../server/own-name.ts";
+import { withNodeNameAndAddresses } from "../server/own-name.ts";
 import { EXIT } from "../server/process-end.ts";
 
 interface CheckResult {
@@ -30,7 +30,7 @@ export async function checkConfig(
     return null;
   };
   const warnings: string[] = [];
-  const configWithName = await withOwnName(parsedConfig, undefined, false).catch(
+  const configWithName = await withNodeNameAndAddresses(parsedConfig, undefined, false).catch(
     (error: unknown) => {
       if (!isBootstrapped(parsedConfig.dataDirectory)) return collect(error);
       warnings.push(

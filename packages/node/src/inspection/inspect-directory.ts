@@ -18,16 +18,16 @@ import { waitingReport } from "./waiting-report.ts";
 export interface InspectOptions {
   readonly directory: string;
   /** An empty, private folder, which the caller removes afterwards. */
-  readonly scratch: string;
+  readonly scratchDirectory: string;
   /** Also checks the snapshot's content, and applies the committed log to it in memory. */
-  readonly isVerifying: boolean;
+  readonly verifiesContent: boolean;
   readonly onProgress: OnProgress;
 }
 
 const RESTORE_ADVICE =
   "If the majority is lost, run quorate recover on the intact nodes, or restore a backup.";
 
-const REPLACE_ADVICE = [
+const REPLACE_MEMBER_ADVICE = [
   "Keep a copy of the directory, and check the disk.",
   "If a majority of the members is running, replace this one: quorate member replace --help",
   RESTORE_ADVICE,
@@ -45,7 +45,7 @@ const REPAIR_ADVICE = [
  * @throws StorageError `notBootstrapped`, `locked`, `newerFormat`, `otherFormat`, `full` or `io`.
  */
 export async function inspectDirectory(options: InspectOptions): Promise<DirectoryReport> {
-  const directory = await StoppedDirectory.open(options.directory, options.scratch);
+  const directory = await StoppedDirectory.open(options.directory, options.scratchDirectory);
   const facts: Fact[] = [];
   let report: DirectoryReport;
   try {
@@ -53,11 +53,11 @@ export async function inspectDirectory(options: InspectOptions): Promise<Directo
   } catch (error) {
     if (!(error instanceof StorageError && error.code === "damaged")) throw error;
     const problem = `${error.subject} ${error.verb}`;
-    report = { verdict: "damaged", problem, facts, advice: REPLACE_ADVICE };
+    report = { verdict: "damaged", problem, facts, advice: REPLACE_MEMBER_ADVICE };
   } finally {
     await directory.requireUnchanged();
   }
-  if (isReplaced(directory.path)) report = markAsSuperseded(report, directory.path);
+  if (isReplaced(directory.path)) report = markAsReplaced(report, directory.path);
   return { ...report, facts: [...report.facts, filesFact(directory.files)] };
 }
 
@@ -78,7 +78,7 @@ async function sealedReport(seal: Seal, options: InspectOptions): Promise<Direct
   };
 }
 
-function markAsSuperseded(report: DirectoryReport, path: string): DirectoryReport {
+function markAsReplaced(report: DirectoryReport, path: string): DirectoryReport {
   const text = "replaced by a restore or recovery: no node will run on this directory";
   const fact = { label: "history", text, fields: { state: "replaced" } };
   const advice = [
@@ -95,7 +95,7 @@ async function examine(
   facts: Fact[],
 ): Promise<DirectoryReport> {
   const { path } = directory;
-  const { isVerifying, onProgress } = options;
+  const { verifiesContent, onProgress } = options;
   if (isMovingData(path)) {
     throw new StorageError({
       code: "otherFormat",
@@ -111,9 +111,9 @@ async function examine(
     if (directory.has(WAITING_FILE)) return waitingReport(directory);
     throw notADataDirectory(path, `holds no ${DATABASE_FILE}`);
   }
-  const log = readStoredLog(directory, isVerifying);
+  const log = readStoredLog(directory, verifiesContent);
   facts.push(...memberFacts(log));
-  if (isVerifying) {
+  if (verifiesContent) {
     const state = await replayState(path, log, onProgress);
     facts.push(...stateFacts(state));
     if (state.hashMismatchIndex !== null) {

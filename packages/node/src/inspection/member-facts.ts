@@ -6,12 +6,12 @@ import type { Fact } from "./directory-report.ts";
 import type { StoredLog } from "./stored-log.ts";
 import type { StoredState } from "./stored-state.ts";
 
-const idFields = ({ index, term }: EntryId): Record<string, string> => ({
+const entryIdFields = ({ index, term }: EntryId): Record<string, string> => ({
   index: String(index),
   term: String(term),
 });
 
-const idText = ({ index, term }: EntryId): string => `entry ${index} of term ${term}`;
+const entryIdText = ({ index, term }: EntryId): string => `entry ${index} of term ${term}`;
 
 /**
  * The lines of the report that come from a member's database: identity, membership, security, term
@@ -80,10 +80,10 @@ function securityFact({ peers }: StoredLog): Fact {
     { peerIdentity: (id) => rows.get(id) ?? null, rememberPeer: () => undefined },
     () => ({ revision: 0, isTlsRequired: false, isAuthEnabled: false }),
   );
-  const required = isAuthEnabled ? "TLS and authentication are required" : "TLS is required";
+  const requirementText = isAuthEnabled ? "TLS and authentication are required" : "TLS is required";
   return {
     label: "security",
-    text: isTlsRequired ? required : "TLS is not required",
+    text: isTlsRequired ? requirementText : "TLS is not required",
     fields: { isTlsRequired, isAuthEnabled },
   };
 }
@@ -98,22 +98,22 @@ function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredL
   const entries = last.index - beforeFirst.index;
   const entriesAfterCommit = last.index - commitIndex;
   const voteFloorNote =
-    voteFloor === null ? "" : `; before it was damaged, up to ${idText(voteFloor)}`;
+    voteFloor === null ? "" : `; before it was damaged, up to ${entryIdText(voteFloor)}`;
   return [
     {
       label: "snapshot",
-      text: lastIncluded.index === 0 ? "none" : `up to ${idText(lastIncluded)}`,
-      fields: { snapshot: lastIncluded.index === 0 ? null : idFields(lastIncluded) },
+      text: lastIncluded.index === 0 ? "none" : `up to ${entryIdText(lastIncluded)}`,
+      fields: { snapshot: lastIncluded.index === 0 ? null : entryIdFields(lastIncluded) },
     },
     {
       label: "log",
       text:
-        (entries === 0 ? "empty" : `from entry ${beforeFirst.index + 1} to ${idText(last)}`) +
+        (entries === 0 ? "empty" : `from entry ${beforeFirst.index + 1} to ${entryIdText(last)}`) +
         voteFloorNote,
       fields: {
         entries,
-        lastEntry: idFields(last),
-        voteFloor: voteFloor === null ? null : idFields(voteFloor),
+        lastEntry: entryIdFields(last),
+        voteFloor: voteFloor === null ? null : entryIdFields(voteFloor),
       },
     },
     {
@@ -129,11 +129,11 @@ function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredL
 export function stateFacts(state: StoredState): Fact[] {
   const { index, revision, keys, leases, storeBytes, stateHash, hasApplication } = state;
   const size = formatBytes(storeBytes, "binary");
-  const application = hasApplication ? ", and an application's state" : "";
+  const applicationNote = hasApplication ? ", and an application's state" : "";
   return [
     {
       label: "store",
-      text: `revision ${revision}, keys ${keys}, leases ${leases}, ${size}${application}`,
+      text: `revision ${revision}, keys ${keys}, leases ${leases}, ${size}${applicationNote}`,
       fields: { revision: String(revision), keys, leases, storeBytes, hasApplication },
     },
     {

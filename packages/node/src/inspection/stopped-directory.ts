@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { join } from "node:path";
 
-import { lockedError, readLock } from "../storage/directory/directory-lock.ts";
+import { explainLockedDirectory, readLock } from "../storage/directory/directory-lock.ts";
 import { SNAPSHOTS_FOLDER } from "../storage/contracts/schema.ts";
 import { errorCode, fromSystemError, StorageError } from "../storage/failures/storage-error.ts";
 
@@ -20,22 +20,22 @@ export interface DirectoryFile {
 export class StoppedDirectory {
   readonly path: string;
   readonly files: readonly DirectoryFile[];
-  readonly #scratch: string;
+  readonly #scratchFolder: string;
 
-  private constructor(path: string, files: readonly DirectoryFile[], scratch: string) {
+  private constructor(path: string, files: readonly DirectoryFile[], scratchFolder: string) {
     this.path = path;
     this.files = files;
-    this.#scratch = scratch;
+    this.#scratchFolder = scratchFolder;
   }
 
   /**
-   * @param scratch An empty, private folder for the copies.
+   * @param scratchFolder An empty, private folder for the copies.
    * @throws StorageError `notBootstrapped`, `locked` or `io`.
    */
-  static async open(path: string, scratch: string): Promise<StoppedDirectory> {
+  static async open(path: string, scratchFolder: string): Promise<StoppedDirectory> {
     const files = listFiles(path);
     await requireStopped(path);
-    return new StoppedDirectory(path, files, scratch);
+    return new StoppedDirectory(path, files, scratchFolder);
   }
 
   has(name: string): boolean {
@@ -46,10 +46,10 @@ export class StoppedDirectory {
    * Copies a database and those of its side files, such as `-wal`, that exist. Returns the path of
    * the copy.
    */
-  copy(name: string, suffixes: readonly string[]): string {
-    for (const fileName of [name, ...suffixes.map((suffix) => name + suffix)]) {
+  copyDatabase(name: string, sideFileSuffixes: readonly string[]): string {
+    for (const fileName of [name, ...sideFileSuffixes.map((suffix) => name + suffix)]) {
       if (!this.has(fileName)) continue;
-      const [original, copy] = [join(this.path, fileName), join(this.#scratch, fileName)];
+      const [original, copy] = [join(this.path, fileName), join(this.#scratchFolder, fileName)];
       try {
         fs.copyFileSync(original, copy, fs.constants.COPYFILE_FICLONE);
         fs.chmodSync(copy, 0o600);
@@ -57,7 +57,7 @@ export class StoppedDirectory {
         throw this.translateError(fromSystemError(original, "reading it", error));
       }
     }
-    return join(this.#scratch, name);
+    return join(this.#scratchFolder, name);
   }
 
   /** Rewrites an error about a scratch copy so that it names the original file. */
@@ -65,13 +65,13 @@ export class StoppedDirectory {
     if (error.code === "full") {
       return new StorageError({
         code: "full",
-        subject: this.#scratch,
+        subject: this.#scratchFolder,
         verb: "has no room for a copy of the database",
         remedy: "Set TMPDIR to a folder with more free space",
       });
     }
     const withOriginalPath = (text: string): string =>
-      text.replaceAll(this.#scratch, () => this.path);
+      text.replaceAll(this.#scratchFolder, () => this.path);
     const { code, subject, verb, remedy } = error;
     return new StorageError({
       code,
@@ -101,7 +101,7 @@ export class StoppedDirectory {
 
 async function requireStopped(path: string): Promise<void> {
   if ((await readLock(path)).kind === "free") return;
-  const { code, subject, verb } = await lockedError(path);
+  const { code, subject, verb } = await explainLockedDirectory(path);
   throw new StorageError({ code, subject, verb, remedy: "Stop that node first" });
 }
 

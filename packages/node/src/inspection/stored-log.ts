@@ -23,7 +23,7 @@ export interface StoredLog extends DirectoryContents {
  * @throws StorageError `damaged`, `newerFormat`, `full` or `io`.
  */
 export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean): StoredLog {
-  const databasePath = directory.copy(DATABASE_FILE, ["-wal", "-wal.damaged"]);
+  const databasePath = directory.copyDatabase(DATABASE_FILE, ["-wal", "-wal.damaged"]);
   const emptyScan = (): { entries: LogEntry[]; last?: EntryId; configuration?: LogEntry } => ({
     entries: [],
   });

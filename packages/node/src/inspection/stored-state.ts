@@ -123,9 +123,11 @@ export async function checkSnapshot(
   const name = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
   // Also look in the staging location, where an interrupted restore leaves the snapshot until the
   // next start.
-  const staged = stagedPath(directory);
+  const stagedSnapshotPath = stagedPath(directory);
   const path =
-    staged?.endsWith(`.${name}`) === true ? staged : join(directory, SNAPSHOTS_FOLDER, name);
+    stagedSnapshotPath?.endsWith(`.${name}`) === true
+      ? stagedSnapshotPath
+      : join(directory, SNAPSHOTS_FOLDER, name);
   try {
     await using handle = await open(path, "r");
     const header = await readHeader(handle);
@@ -137,8 +139,11 @@ export async function checkSnapshot(
     }
     const extraBytes = (await handle.stat()).size - HEADER_BYTES - header.totalBytes;
     if (extraBytes !== 0) {
-      const how = extraBytes < 0 ? "shorter" : "longer";
-      throw damaged(path, `it is ${Math.abs(extraBytes)} bytes ${how} than its header states`);
+      const shorterOrLonger = extraBytes < 0 ? "shorter" : "longer";
+      throw damaged(
+        path,
+        `it is ${Math.abs(extraBytes)} bytes ${shorterOrLonger} than its header states`,
+      );
     }
     if (onContent === undefined) return;
     let readBytes = 0;

@@ -2,7 +2,7 @@ import type { Reservation } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
 
-import type { StoredRecord } from "../storage/directory/blank-directory.ts";
+import type { StoredWaitingRecord } from "../storage/directory/blank-directory.ts";
 import { readStoredRecord, WAITING_FILE } from "../storage/directory/blank-directory.ts";
 import { fromSystemError } from "../storage/failures/storage-error.ts";
 import type { DirectoryReport, Fact } from "./directory-report.ts";
@@ -49,8 +49,8 @@ function adviceFor(reservation: Reservation | undefined): string {
   return `The cluster's creation did not finish here. Start the nodes, and repeat: ${command}`;
 }
 
-function readWaitingRecord(directory: StoppedDirectory): StoredRecord | null {
-  const path = directory.copy(WAITING_FILE, ["-journal"]);
+function readWaitingRecord(directory: StoppedDirectory): StoredWaitingRecord | null {
+  const path = directory.copyDatabase(WAITING_FILE, ["-journal"]);
   let database: Database | null = null;
   try {
     database = new SqliteDatabase(path);

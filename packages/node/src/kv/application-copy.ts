@@ -3,8 +3,8 @@ import type { AnyApplication } from "./application.ts";
 import { HostedApplication } from "./hosted-application.ts";
 
 /**
- * For each application, a promise that settles when its latest {@link borrowApplication} call has
- * ended.
+ * For each application, a promise that settles when its latest {@link preservingApplicationState}
+ * call has ended.
  */
 const lastBorrows = new WeakMap<AnyApplication, Promise<unknown>>();
 
@@ -47,7 +47,7 @@ export function loadCopy(
  * state. Use it only while the node is not running as a member. Calls are serialized, because a
  * recovery and a restore may need the application at the same time.
  */
-export function borrowApplication(
+export function preservingApplicationState(
   application: AnyApplication,
   clock: Clock,
   work: () => Promise<void>,

@@ -15,17 +15,17 @@ const REPLY_SAMPLES = 256;
  * There is one budget for consistency checks, which compare the members' states, and one for status
  * requests.
  */
-const HASH_SHARES = { check: 1 / 10, status: 1 / 40 };
+const HASH_TIME_FRACTIONS = { check: 1 / 10, status: 1 / 40 };
 const HASH_BURST_MS = 100;
 /**
  * Consistency checks are spaced so that they normally use half of their time budget. The budget
  * then runs out only when the node replays its log, which runs many checks in quick succession.
  */
-const SCHEDULED_SHARE = HASH_SHARES.check / 2;
+const CHECK_TARGET_TIME_FRACTION = HASH_TIME_FRACTIONS.check / 2;
 /** A hash that takes at most this long runs at every check. There are at most four checks a second. */
-const QUICK_HASH_MS = 25;
+const QUICK_HASH_MAX_MS = 25;
 
-type HashUse = "check" | "status";
+type HashPurpose = "check" | "status";
 export type Stopwatch = Pick<Clock, "nowMs">;
 
 /**
@@ -36,8 +36,8 @@ export class ApplicationCost {
   /** The total work measured so far. One unit of work is about 50 ns (see ports/work.ts). */
   work = 0;
   readonly #clock: Stopwatch;
-  #commandWork = 0;
-  #replyBytes = 0;
+  #meanCommandWork = 0;
+  #peakReplyBytes = 0;
   #lastHashDurationMs = 0;
   /** Rate limiter state. For each use of `hash`, when its time budget will be fully refilled. */
   readonly #refilledAtMs = { check: -Infinity, status: -Infinity };
@@ -49,12 +49,12 @@ export class ApplicationCost {
 
   /** The mean work of recent commands. */
   get commandWork(): number {
-    return Math.floor(this.#commandWork);
+    return Math.floor(this.#meanCommandWork);
   }
 
   /** About the size of the largest recent reply. */
   get replyBytes(): number {
-    return Math.floor(this.#replyBytes);
+    return Math.floor(this.#peakReplyBytes);
   }
 
   /**
@@ -62,8 +62,8 @@ export class ApplicationCost {
    * means that every check calls it.
    */
   get hashPeriodMs(): number {
-    if (this.#lastHashDurationMs <= QUICK_HASH_MS) return 0;
-    return 2 ** Math.ceil(Math.log2(this.#lastHashDurationMs / SCHEDULED_SHARE));
+    if (this.#lastHashDurationMs <= QUICK_HASH_MAX_MS) return 0;
+    return 2 ** Math.ceil(Math.log2(this.#lastHashDurationMs / CHECK_TARGET_TIME_FRACTION));
   }
 
   measureCommand(apply: () => Uint8Array | null): Uint8Array | null {
@@ -72,8 +72,8 @@ export class ApplicationCost {
     const bytes = reply?.length ?? 0;
     const work = workOfMs(this.#clock.nowMs() - beganMs) + REPLY_COST_FACTOR * workOfBytes(bytes);
     this.work += work;
-    this.#commandWork += (work - this.#commandWork) / WORK_SAMPLES;
-    this.#replyBytes = Math.max(bytes, this.#replyBytes * (1 - 1 / REPLY_SAMPLES));
+    this.#meanCommandWork += (work - this.#meanCommandWork) / WORK_SAMPLES;
+    this.#peakReplyBytes = Math.max(bytes, this.#peakReplyBytes * (1 - 1 / REPLY_SAMPLES));
     return reply;
   }
 
@@ -83,21 +83,25 @@ export class ApplicationCost {
    * period. This works because all periods are powers of two: whenever the member with the longest
    * period hashes, so do the others.
    */
-  isHashDue(previousMs: number, clusterTimeMs: number): boolean {
+  isHashDue(previousCheckTimeMs: number, clusterTimeMs: number): boolean {
     const periodMs = this.hashPeriodMs;
     return (
-      periodMs === 0 || Math.floor(clusterTimeMs / periodMs) > Math.floor(previousMs / periodMs)
+      periodMs === 0 ||
+      Math.floor(clusterTimeMs / periodMs) > Math.floor(previousCheckTimeMs / periodMs)
     );
   }
 
-  /** Calls `hash` and measures it. Returns null instead if the time budget for `use` is exhausted. */
-  rationHash(use: HashUse, hash: () => string): string | null {
+  /** Calls `hash` and measures it. Returns null instead if the time budget for `purpose` is exhausted. */
+  hashWithinBudget(purpose: HashPurpose, hash: () => string): string | null {
     const beganMs = this.#clock.nowMs();
-    const [share, refilledAtMs] = [HASH_SHARES[use], Math.max(beganMs, this.#refilledAtMs[use])];
-    if ((refilledAtMs - beganMs) * share > HASH_BURST_MS) return null;
+    const [timeFraction, refilledAtMs] = [
+      HASH_TIME_FRACTIONS[purpose],
+      Math.max(beganMs, this.#refilledAtMs[purpose]),
+    ];
+    if ((refilledAtMs - beganMs) * timeFraction > HASH_BURST_MS) return null;
     const value = hash();
     this.#lastHashDurationMs = this.#clock.nowMs() - beganMs;
-    this.#refilledAtMs[use] = refilledAtMs + this.#lastHashDurationMs / share;
+    this.#refilledAtMs[purpose] = refilledAtMs + this.#lastHashDurationMs / timeFraction;
     this.work += workOfMs(this.#lastHashDurationMs);
     return value;
   }

@@ -8,16 +8,16 @@ import type { SavedChunks } from "./snapshot/saved-chunks.ts";
  * A batch of chunks ends when it reaches one of these limits. Batching lets small chunks share one
  * write.
  */
-const BATCH_BYTES = 512 * 1024;
-const BATCH_CHUNKS = 4096;
-const BATCH_MS = 100;
+const BATCH_MAX_BYTES = 512 * 1024;
+const BATCH_MAX_CHUNKS = 4096;
+const BATCH_MAX_MS = 100;
 
 export type ChunkIterator = Iterator<unknown> | AsyncIterator<unknown>;
 
-interface SaveHost {
+interface SaveCallbacks {
   /** Throws if the application, or this save, has failed. */
-  requireSound(): void;
-  onThrown(cause: unknown): void;
+  throwIfFailed(): void;
+  onError(cause: unknown): void;
   onComplete(sizeBytes: number): void;
   /** Called once the application has finished running code for this save. */
   onClosed(): void;
@@ -29,7 +29,7 @@ interface SaveHost {
  */
 export class ApplicationSave implements SavedChunks {
   readonly #iterator: ChunkIterator;
-  readonly #host: SaveHost;
+  readonly #callbacks: SaveCallbacks;
   readonly #queue: Uint8Array[] = [];
   /**
    * The buffer into which chunks are copied. It is reused for every batch, because saving a large
@@ -37,20 +37,20 @@ export class ApplicationSave implements SavedChunks {
    */
   #batchBuffer: Uint8Array = new Uint8Array(0);
   #batchBytes = 0;
-  #sizeBytes = 0;
+  #totalBytes = 0;
   #state: "open" | "complete" | "failed" | "released" = "open";
   #pendingChunk: Promise<void>;
   #pendingBatch: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(state: Uint8Array | ChunkIterator, host: SaveHost) {
-    const isSingleBuffer = types.isUint8Array(state);
-    this.#iterator = isSingleBuffer ? [state].values() : state;
-    this.#host = host;
+  constructor(savedState: Uint8Array | ChunkIterator, callbacks: SaveCallbacks) {
+    const isSingleBuffer = types.isUint8Array(savedState);
+    this.#iterator = isSingleBuffer ? [savedState].values() : savedState;
+    this.#callbacks = callbacks;
     // Pull the first chunk now: a generator's body starts only at its first `next()`, and it must
     // capture the state before the next command is applied.
-    this.#pendingChunk = this.#pull();
-    if (isSingleBuffer) this.#pendingChunk = this.#pull();
+    this.#pendingChunk = this.#pullChunk();
+    if (isSingleBuffer) this.#pendingChunk = this.#pullChunk();
   }
 
   get isEnded(): boolean {
@@ -59,7 +59,7 @@ export class ApplicationSave implements SavedChunks {
 
   /** @throws ApplicationError */
   take(): Uint8Array | null {
-    this.#host.requireSound();
+    this.#callbacks.throwIfFailed();
     assert(this.#state !== "released", "an abandoned save was read");
     return this.#queue.shift() ?? null;
   }
@@ -88,61 +88,64 @@ export class ApplicationSave implements SavedChunks {
     try {
       if (!isComplete) await this.#iterator.return?.();
     } catch (cause) {
-      this.#host.onThrown(cause);
+      this.#callbacks.onError(cause);
     }
     await this.#pendingChunk;
-    this.#host.onClosed();
+    this.#callbacks.onClosed();
   }
 
   async #pullBatch(clock: Clock): Promise<void> {
     if (this.#batchBytes > this.#batchBuffer.length) {
-      this.#batchBuffer = new Uint8Array(2 * Math.min(this.#batchBytes, BATCH_BYTES));
+      this.#batchBuffer = new Uint8Array(2 * Math.min(this.#batchBytes, BATCH_MAX_BYTES));
     }
     this.#batchBytes = 0;
     const slice = new TimeSlice(clock);
-    const [endBytes, endMs] = [this.#sizeBytes + BATCH_BYTES, clock.nowMs() + BATCH_MS];
+    const [stopAtTotalBytes, deadlineMs] = [
+      this.#totalBytes + BATCH_MAX_BYTES,
+      clock.nowMs() + BATCH_MAX_MS,
+    ];
     await this.#pendingChunk;
-    for (let count = 0; count < BATCH_CHUNKS && this.#state === "open"; count++) {
-      await (this.#pendingChunk = this.#pull());
+    for (let count = 0; count < BATCH_MAX_CHUNKS && this.#state === "open"; count++) {
+      await (this.#pendingChunk = this.#pullChunk());
       await slice.yieldIfExpired();
-      if (this.#sizeBytes >= endBytes || clock.nowMs() >= endMs) break;
+      if (this.#totalBytes >= stopAtTotalBytes || clock.nowMs() >= deadlineMs) break;
     }
     this.#pendingBatch = null;
   }
 
   /** Pulls one chunk. With a synchronous iterator, the chunk is queued before this returns. */
-  async #pull(): Promise<void> {
+  async #pullChunk(): Promise<void> {
     try {
-      this.#host.requireSound();
+      this.#callbacks.throwIfFailed();
       const next = this.#iterator.next();
       const result = "then" in next ? await next : next;
-      if (this.#state === "open") this.#accept(result);
+      if (this.#state === "open") this.#handleIteratorResult(result);
     } catch (cause) {
       // Ignore errors after `close`: closing a stream may reject the read in flight.
       if (this.#state === "released") return;
       this.#state = "failed";
-      this.#host.onThrown(cause);
+      this.#callbacks.onError(cause);
     }
   }
 
-  #accept({ done, value }: IteratorResult<unknown, unknown>): void {
+  #handleIteratorResult({ done, value }: IteratorResult<unknown, unknown>): void {
     if (done === true) {
       // Ignoring a returned chunk would silently lose state.
       if (types.isUint8Array(value)) throw new TypeError("a chunk must be yielded, not returned");
       this.#state = "complete";
-      this.#host.onComplete(this.#sizeBytes);
+      this.#callbacks.onComplete(this.#totalBytes);
       return;
     }
     if (!types.isUint8Array(value)) throw new TypeError("each chunk must be a Uint8Array");
-    this.#sizeBytes += value.length;
+    this.#totalBytes += value.length;
     if (value.length > 0) this.#queue.push(this.#copy(value));
   }
 
   #copy(chunk: Uint8Array): Uint8Array {
-    const at = this.#batchBytes;
+    const offset = this.#batchBytes;
     this.#batchBytes += chunk.length;
     if (this.#batchBytes > this.#batchBuffer.length) return new Uint8Array(chunk);
-    this.#batchBuffer.set(chunk, at);
-    return this.#batchBuffer.subarray(at, this.#batchBytes);
+    this.#batchBuffer.set(chunk, offset);
+    return this.#batchBuffer.subarray(offset, this.#batchBytes);
   }
 }

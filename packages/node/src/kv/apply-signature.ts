@@ -9,7 +9,8 @@ const TOKEN =
  * Matches a parameter whose default is a literal. `readParameters` has already reduced every number
  * to `0` and every string to `""`. The pattern allows `!`, because minifiers write `false` as `!1`.
  */
-const PRIMITIVE_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity|0|"")$/u;
+const PARAMETER_WITH_LITERAL_DEFAULT =
+  /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity|0|"")$/u;
 
 /**
  * Whether an application's `apply` can be passed the command's context as its second argument. Up
@@ -24,30 +25,33 @@ export function takesContext(apply: object): boolean {
   const tokens = [...Function.prototype.toString.call(apply).matchAll(TOKEN)]
     .map(([token]) => token)
     .filter((token) => !/^\/[/*]/u.test(token));
-  const [, second = ""] = readParameters(tokens);
-  const [name = ""] = second.split("=");
-  return !PRIMITIVE_DEFAULT.test(second) || readsContextField(tokens, name);
+  const [, secondParameter = ""] = readParameters(tokens);
+  const [name = ""] = secondParameter.split("=");
+  return !PARAMETER_WITH_LITERAL_DEFAULT.test(secondParameter) || readsContextField(tokens, name);
 }
 
 /** Whether the source reads `index` or `timeMs` from the parameter `name`, or copies its fields. */
 function readsContextField(tokens: readonly string[], name: string): boolean {
   const escapedName = name.replaceAll("$", "[$]");
-  const variable = String.raw`(?<![\p{ID_Continue}$]|\. ?)${escapedName}`;
-  const field = String.raw`\b(?:index|timeMs)\b`;
+  const parameterPattern = String.raw`(?<![\p{ID_Continue}$]|\. ?)${escapedName}`;
+  const contextFieldPattern = String.raw`\b(?:index|timeMs)\b`;
   // x || {}, x ?? {}, x ? x : {}
-  const withFallback = String.raw`${variable} (?:\| \||\? \?|\? ${variable} :) \{[^{}]*\}`;
+  const withFallbackPattern = String.raw`${parameterPattern} (?:\| \||\? \?|\? ${parameterPattern} :) \{[^{}]*\}`;
   const patterns = [
     // x.index, x?.index, x["index"], (x || {}).index
-    String.raw`(?:${variable}|\( ${withFallback} \))(?:[ ?]*\. ?| \[ ["'])${field}`,
+    String.raw`(?:${parameterPattern}|\( ${withFallbackPattern} \))(?:[ ?]*\. ?| \[ ["'])${contextFieldPattern}`,
     // const { index } = x
-    String.raw`\{[^{}]*${field}[^{}]*\} = (?:${withFallback}|${variable} (?!\? [^?]))`,
+    String.raw`\{[^{}]*${contextFieldPattern}[^{}]*\} = (?:${withFallbackPattern}|${parameterPattern} (?!\? [^?]))`,
     // { ...x }
     String.raw`\. \. \. ${escapedName} (?:,[^()[\]{]*)?\}`,
   ];
   return new RegExp(patterns.join("|"), "u").test(tokens.join(" "));
 }
 
-/** The parameters in a function's source, without spaces, and with each literal reduced to `0` or `""`. */
+/**
+ * The parameters in a function's source, without spaces, and with each literal reduced to `0` or
+ * `""`.
+ */
 function readParameters(tokens: readonly string[]): string[] {
   const parameters: string[] = [];
   let current = "";

@@ -70,10 +70,10 @@ export class ChangeHistory {
     let [low, high] = [oldest.revision, this.#state.revision];
     while (low < high) {
       const middle = low + Math.ceil((high - low) / 2);
-      if ((this.#timeOf(middle) ?? 0) <= timeMs) low = middle;
+      if ((this.#timeOfRevision(middle) ?? 0) <= timeMs) low = middle;
       else high = middle - 1;
     }
-    if (low === oldest.revision || this.#timeOf(low) !== null || low === 1) return low;
+    if (low === oldest.revision || this.#timeOfRevision(low) !== null || low === 1) return low;
     const message = `revision ${low} has no time, so it may be later than ${formatTime(timeMs)}: use a revision`;
     return { code: "invalid", message };
   }
@@ -83,7 +83,7 @@ export class ChangeHistory {
     const { firstTimed, versions } = this.#state;
     if (firstTimed === null) return null;
     const revision = Math.max(firstTimed.revision, versions.compactRevision);
-    return { revision, timeMs: this.#timeOf(revision) ?? firstTimed.timeMs };
+    return { revision, timeMs: this.#timeOfRevision(revision) ?? firstTimed.timeMs };
   }
 
   /**
@@ -91,11 +91,13 @@ export class ChangeHistory {
    * revision without a change has no time. One such revision is the first after a restore. Another
    * is revision 1, if an empty store was advanced from 0 to 1 because etcd starts there.
    */
-  #timeOf(revision: number): number | null {
+  #timeOfRevision(revision: number): number | null {
     const { versions } = this.#state;
-    const at = versions.changes.placeOf(revision);
-    if (at === versions.changes.end || versions.changes.revisionAt(at) > revision) return null;
-    return timeOf(versions.fieldsOf(versions.changes.versionAt(at)));
+    const position = versions.changes.placeOf(revision);
+    if (position === versions.changes.end || versions.changes.revisionAt(position) > revision) {
+      return null;
+    }
+    return timeOf(versions.fieldsOf(versions.changes.versionAt(position)));
   }
 
   #readChange(version: number): RecordedChange {

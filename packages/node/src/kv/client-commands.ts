@@ -1,6 +1,6 @@
 import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import { TURN_WORK } from "../ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../ports/work.ts";
 import { checkAction } from "./state/authorize.ts";
 import type { Action } from "./access/required-permissions.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
@@ -20,7 +20,7 @@ import { hasFeature } from "./primitives/features.ts";
 import type { HostedApplication } from "./hosted-application.ts";
 import type { KvState } from "./state/kv-state.ts";
 import type { AppliedChange } from "./store-change.ts";
-import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
+import { applyClientChange, refusedChange, replyToDuplicate } from "./store-change.ts";
 import { countSteps } from "./transaction/transaction-check.ts";
 
 type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
@@ -29,7 +29,7 @@ type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
  * The cost of decoding, validating, authorizing and replying to one command, or one step of a
  * transaction. It is in work units of about 50 ns (see ports/work.ts).
  */
-const STEP_WORK = 60;
+const WORK_UNITS_PER_STEP = 60;
 
 /** Applies the client commands of one log entry. Each is authorized before it has any effect. */
 export class ClientCommands {
@@ -47,7 +47,7 @@ export class ClientCommands {
 
   apply(command: ClientCommand & CommandEnvelope): KvResult {
     this.#rights = this.#resolveRights(command.principal ?? null);
-    return this.#apply(command);
+    return this.#applyWithCurrentRights(command);
   }
 
   /** Whether a change passes the permission and session checks of {@link apply}. */
@@ -58,20 +58,20 @@ export class ClientCommands {
     if (session === null) return true;
     return (
       !this.#isOtherUsersSession(session.sessionId) &&
-      this.#state.sessions.admits(session, clusterTimeMs)
+      this.#state.sessions.wouldAccept(session, clusterTimeMs)
     );
   }
 
   /**
-   * Applies a batch of changes, but stops once the store has reached `lastRevision`. No change in a
+   * Applies a batch of changes, but stops once the store has reached `stopAtRevision`. No change in a
    * batch alters users or roles, so each principal's rights are resolved only once.
    */
-  applyAll(changes: readonly ListedChange[], lastRevision: number): KvResult {
+  applyAll(changes: readonly ListedChange[], stopAtRevision: number): KvResult {
     const rightsByPrincipal = new Map<Principal | null, Rights | null>();
     const results: KvResult[] = [];
     let previousPrincipal: Principal | null = null;
     for (const change of changes) {
-      if (this.#state.revision >= lastRevision) break;
+      if (this.#state.revision >= stopAtRevision) break;
       const { principal = null } = change;
       if (principal !== previousPrincipal) {
         if (!rightsByPrincipal.has(principal)) {
@@ -80,7 +80,7 @@ export class ClientCommands {
         this.#rights = rightsByPrincipal.get(principal) ?? null;
         previousPrincipal = principal;
       }
-      results.push(this.#apply(change));
+      results.push(this.#applyWithCurrentRights(change));
     }
     return { kind: "changes", revision: this.#state.revision, results };
   }
@@ -102,10 +102,10 @@ export class ClientCommands {
     return this.#rights?.owner ?? NO_OWNER;
   }
 
-  #apply(command: ClientCommand & CommandEnvelope): KvResult {
-    this.#state.versions.work += STEP_WORK * stepsIn(command);
+  #applyWithCurrentRights(command: ClientCommand & CommandEnvelope): KvResult {
+    this.#state.versions.work += WORK_UNITS_PER_STEP * stepsIn(command);
     if (this.#rights === null && this.#state.access.isAuthEnabled) {
-      return this.#refusal(unauthenticated(command));
+      return this.#refusalResult(unauthenticatedRefusal(command));
     }
     switch (command.kind) {
       case "put":
@@ -129,7 +129,7 @@ export class ClientCommands {
           : this.#applyChangeOnce(command, command.session);
       case "changeAccess": {
         const refusal = this.#checkAccess(command);
-        return refusal === null ? this.#changeAccess(command) : this.#refusal(refusal);
+        return refusal === null ? this.#changeAccess(command) : this.#refusalResult(refusal);
       }
     }
   }
@@ -140,7 +140,7 @@ export class ClientCommands {
     return rights === null ? { code: "unauthenticated" } : checkAction(this.#state, rights, action);
   }
 
-  #refusal(refusal: StoreRefusal): KvResult {
+  #refusalResult(refusal: StoreRefusal): KvResult {
     return { kind: "refusal", revision: this.#state.revision, refusal };
   }
 
@@ -175,8 +175,8 @@ export class ClientCommands {
     const refusal = this.#checkAccess(command);
     if (refusal !== null) return refusedChange(this.#state, refusal, this.#entry);
     if (command.kind === "application") return this.#applyToApplication(command);
-    this.#state.stampUser(this.#rights);
-    return changeStore(this.#state, command, this.#entry, this.#owner);
+    this.#state.setWriteAuthor(this.#rights);
+    return applyClientChange(this.#state, command, this.#entry, this.#owner);
   }
 
   /**
@@ -196,7 +196,7 @@ export class ClientCommands {
     }
     const stored = session.responses.get(serial);
     if (stored !== undefined) {
-      if (isResultOf(stored, command)) return this.#replyToRetry(stored, command);
+      if (matchesCommandKind(stored, command)) return this.#replyToRetry(stored, command);
       const reason = `serial ${serial} of session ${sessionId} was already used for a different command`;
       return { kind: "invalid", revision, reason };
     }
@@ -205,7 +205,7 @@ export class ClientCommands {
       return { kind: "sessionFull", revision, outstanding };
     }
     const { storedResult, reply } = this.#applyChange(command);
-    sessions.keep(sessionId, serial, storedResult);
+    sessions.storeResponse(sessionId, serial, storedResult);
     return reply;
   }
 
@@ -219,7 +219,7 @@ export class ClientCommands {
     const refusal = stored.kind === "txn" ? this.#checkAccess(command) : null;
     if (refusal === null) return replyToDuplicate(this.#state, stored, command);
     const message = `the request took effect at revision ${stored.revision}, but its reply is withheld: ${refusal.message}`;
-    return this.#refusal({ ...refusal, outcome: "unknown", message });
+    return this.#refusalResult({ ...refusal, outcome: "unknown", message });
   }
 
   /** An expired lease cannot be renewed, even if it has not been removed yet. */
@@ -248,7 +248,7 @@ export class ClientCommands {
       index,
       timeMs: request.proposedAtMs ?? 0,
     });
-    if (answer !== null && request.session !== null) sessions.replies.add(index, answer);
+    if (answer !== null && request.session !== null) sessions.applicationReplies.add(index, answer);
     return {
       storedResult: { kind: "commandApplied", revision, at: { index, term } },
       reply:
@@ -260,9 +260,9 @@ export class ClientCommands {
 
   #changeAccess({ changes, wallClockMs = 0 }: AccessCommand): KvResult {
     const state = this.#state;
-    if (!hasFeature(state, "access")) return this.#refusal({ code: "notUpgraded" });
+    if (!hasFeature(state, "access")) return this.#refusalResult({ code: "notUpgraded" });
     const access = state.access.changed(changes, wallClockMs);
-    if ("code" in access) return this.#refusal(access);
+    if ("code" in access) return this.#refusalResult(access);
     state.access = access;
     return { kind: "accessChanged", revision: state.revision, accessRevision: access.revision };
   }
@@ -273,7 +273,7 @@ function stepsIn(command: ClientCommand): number {
   if (command.kind === "leaseKeepAlive") return command.leaseIds.length;
   // Charge an access change the work budget of a whole event loop iteration, because every open
   // connection and stream must then be authorized again.
-  return command.kind === "changeAccess" ? TURN_WORK / STEP_WORK : 1;
+  return command.kind === "changeAccess" ? WORK_BUDGET_PER_TURN / WORK_UNITS_PER_STEP : 1;
 }
 
 /**
@@ -281,7 +281,7 @@ function stepsIn(command: ClientCommand): number {
  * `unknown`: another copy of the write may take effect, and this sender may not consult the session
  * to find out.
  */
-function unauthenticated({ principal = null, session }: CommandEnvelope): StoreRefusal {
+function unauthenticatedRefusal({ principal = null, session }: CommandEnvelope): StoreRefusal {
   const outcome = session === null ? "notApplied" : "unknown";
   if (principal?.kind !== "user") return { code: "unauthenticated", outcome };
   const message = `the credentials of user ${principal.name} are no longer valid: the user was deleted, the certificate revoked or the password changed`;
@@ -302,7 +302,7 @@ const RESULT_KINDS: Readonly<Record<Change["kind"], ChangeResult["kind"]>> = {
 /**
  * Guards against a client that reuses a serial: it must not get another kind of command's result.
  */
-function isResultOf(stored: ChangeResult, command: Change): boolean {
+function matchesCommandKind(stored: ChangeResult, command: Change): boolean {
   if (stored.kind === "conditionFailed") return command.kind === "put" || command.kind === "delete";
   return stored.kind === "refused" || stored.kind === RESULT_KINDS[command.kind];
 }

@@ -13,9 +13,9 @@ import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication, CommandContext, StreamingApplication } from "./application.ts";
 import { takesContext } from "./apply-signature.ts";
 
-type Fail = (
+type FailureHandler = (
   method: ApplicationErrorCode,
-  what: string,
+  problem: string,
   options?: ErrorOptions,
 ) => ApplicationError;
 
@@ -36,7 +36,7 @@ export class HostedApplication {
   #loading: Promise<void> | null = null;
   readonly #application: AnyApplication;
   readonly #takesContext: boolean;
-  readonly #cost: ApplicationCost;
+  readonly #costTracker: ApplicationCost;
   /** The index of the command that is being applied. */
   #applyingIndex = 0;
   #failure: ApplicationError | null = null;
@@ -44,10 +44,10 @@ export class HostedApplication {
    * The cached hash of the application's state. Null if the state has changed since the hash was
    * computed.
    */
-  #hash: string | null = null;
+  #cachedHash: string | null = null;
 
   constructor(application: AnyApplication, cost: ApplicationCost = new ApplicationCost()) {
-    this.#cost = cost;
+    this.#costTracker = cost;
     this.#application = application;
     // oxlint-disable-next-line typescript/unbound-method -- Only its source is read.
     this.#takesContext = takesContext(application.apply);
@@ -66,14 +66,14 @@ export class HostedApplication {
    * sender's request and not the node, because the command ran to completion.
    */
   apply(command: Uint8Array, context: CommandContext): Uint8Array | null {
-    this.#hash = null;
+    this.#cachedHash = null;
     this.changeCount += 1;
     const contextArgs = this.#takesContext ? [context] : [];
     this.#applyingIndex = context.index;
-    return this.#cost.measureCommand(() => {
+    return this.#costTracker.measureCommand(() => {
       // Pass a copy: the command is a view of the log entry, which may still have to be stored and
       // sent to followers.
-      const reply = this.#call("apply", () =>
+      const reply = this.#callGuarded("apply", () =>
         this.#application.apply(unpooledCopy(command), ...contextArgs),
       );
       return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
@@ -85,7 +85,7 @@ export class HostedApplication {
    * application that declares named commands has a validator. If the application takes raw bytes,
    * `command` is returned unchanged. The state is not read, so this may be called during a load.
    */
-  screen(command: Uint8Array): Uint8Array {
+  validateCommand(command: Uint8Array): Uint8Array {
     const application = this.#application as {
       [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array;
     };
@@ -94,29 +94,29 @@ export class HostedApplication {
 
   /** Captures the state. The caller must release the result. */
   save(): ApplicationSave {
-    return this.#save(this.#fail);
+    return this.#save(this.#recordFailure);
   }
 
   /** Like {@link save}, but a failure ends only this save: the node can go on without a backup. */
   saveForBackup(): ApplicationSave {
-    return this.#save((...failure) => this.#createError(...failure));
+    return this.#save((...errorArgs) => this.#createError(...errorArgs));
   }
 
-  #save(fail: Fail): ApplicationSave {
-    const state = this.#call("save", () => this.#application.save(), fail);
+  #save(fail: FailureHandler): ApplicationSave {
+    const state = this.#callGuarded("save", () => this.#application.save(), fail);
     const source = types.isUint8Array(state)
       ? state
-      : this.#call("save", () => iteratorOf(state), fail);
+      : this.#callGuarded("save", () => iteratorOf(state), fail);
     if (source === null) {
       throw fail("save", `returned ${describe(state)} instead of a Uint8Array or chunks`);
     }
     let failure: ApplicationError | null = null;
     const save: ApplicationSave = new ApplicationSave(source as Uint8Array | ChunkIterator, {
-      requireSound: () => {
+      throwIfFailed: () => {
         this.#throwIfFailed();
         if (failure !== null) throw failure;
       },
-      onThrown: (cause) => (failure ??= fail("save", `threw ${describe(cause)}`, { cause })),
+      onError: (cause) => (failure ??= fail("save", `threw ${describe(cause)}`, { cause })),
       onComplete: (sizeBytes) => (this.savedBytes = sizeBytes),
       onClosed: () => this.#openSaves.delete(save),
     });
@@ -130,7 +130,7 @@ export class HostedApplication {
    * resolves.
    */
   load(chunks: Chunks, clock: Clock): Promise<void> {
-    this.#hash = null;
+    this.#cachedHash = null;
     this.changeCount += 1;
     return (this.#loading = this.#load(chunks, clock));
   }
@@ -155,16 +155,20 @@ export class HostedApplication {
     await this.#closeSaves();
     this.#throwIfFailed();
     const readFailure = new AbortController();
-    const feed = this.#streamChunks(chunks, new TimeSlice(clock), readFailure);
+    const chunkStream = this.#streamChunks(chunks, new TimeSlice(clock), readFailure);
     try {
       // Give the application an iterator without a `return` method. If the application leaves its
-      // loop early, `feed` then stays open, and the check below finds the unread chunks.
-      await this.#callLoad({ [Symbol.asyncIterator]: () => ({ next: () => feed.next() }) });
-      if ((await feed.next()).done !== true) this.#fail("load", "returned before the last chunk");
+      // loop early, `chunkStream` then stays open, and the check below finds the unread chunks.
+      await this.#callLoad({ [Symbol.asyncIterator]: () => ({ next: () => chunkStream.next() }) });
+      if ((await chunkStream.next()).done !== true) {
+        this.#recordFailure("load", "returned before the last chunk");
+      }
     } catch (cause) {
-      if (!readFailure.signal.aborted) this.#fail("load", `threw ${describe(cause)}`, { cause });
+      if (!readFailure.signal.aborted) {
+        this.#recordFailure("load", `threw ${describe(cause)}`, { cause });
+      }
     }
-    await feed.return();
+    await chunkStream.return();
     // Rethrow any error from reading the chunks, because the application may have swallowed it.
     readFailure.signal.throwIfAborted();
     this.#throwIfFailed();
@@ -172,13 +176,13 @@ export class HostedApplication {
 
   async *#streamChunks(
     chunks: Chunks,
-    slice: TimeSlice,
+    timeSlice: TimeSlice,
     readFailure: AbortController,
   ): AsyncGenerator<Uint8Array, void> {
     let sizeBytes = 0;
     try {
       for await (const chunk of chunks) {
-        await slice.yieldIfExpired();
+        await timeSlice.yieldIfExpired();
         this.#closeController.signal.throwIfAborted();
         sizeBytes += chunk.length;
         yield chunk;
@@ -196,11 +200,11 @@ export class HostedApplication {
       const joiner = new ChunkJoiner();
       for await (const chunk of chunks) joiner.add(chunk);
       const state = joiner.take();
-      this.#call("load", () => application.load(state));
+      this.#callGuarded("load", () => application.load(state));
       return;
     }
     const loading: Partial<PromiseLike<void>> | undefined = application.loadChunks(chunks);
-    if (loading?.then === undefined) throw this.#fail("load", "did not return a promise");
+    if (loading?.then === undefined) throw this.#recordFailure("load", "did not return a promise");
     await (loading as PromiseLike<void>);
   }
 
@@ -214,8 +218,10 @@ export class HostedApplication {
    * requests has exhausted its time budget.
    */
   hash(): string | null {
-    if (this.hasHash) this.#hash ??= this.#cost.rationHash("status", () => this.#computeHash());
-    return this.#hash;
+    if (this.hasHash) {
+      this.#cachedHash ??= this.#costTracker.hashWithinBudget("status", () => this.#computeHash());
+    }
+    return this.#cachedHash;
   }
 
   /**
@@ -223,18 +229,27 @@ export class HostedApplication {
    * computes nothing and returns the cached hash, if any.
    */
   hashForCheck(isDue: boolean): string | null {
-    if (isDue) this.#hash ??= this.#cost.rationHash("check", () => this.#computeHash());
-    return this.#hash;
+    if (isDue) {
+      this.#cachedHash ??= this.#costTracker.hashWithinBudget("check", () => this.#computeHash());
+    }
+    return this.#cachedHash;
   }
 
   #computeHash(): string {
-    const value = this.#call("hash", () => this.#application.hash?.());
+    const value = this.#callGuarded("hash", () => this.#application.hash?.());
     const prefix = this.hashVersion === 0 ? "" : `${this.hashVersion}:`;
     if (typeof value === "string" || types.isUint8Array(value)) return prefix + shortHash(value);
-    throw this.#fail("hash", `returned ${describe(value)} instead of a Uint8Array or a string`);
+    throw this.#recordFailure(
+      "hash",
+      `returned ${describe(value)} instead of a Uint8Array or a string`,
+    );
   }
 
-  #call(method: ApplicationErrorCode, call: () => unknown, fail = this.#fail): unknown {
+  #callGuarded(
+    method: ApplicationErrorCode,
+    call: () => unknown,
+    fail = this.#recordFailure,
+  ): unknown {
     this.#throwIfFailed();
     let result: unknown;
     try {
@@ -249,16 +264,17 @@ export class HostedApplication {
     throw fail(method, "returned a promise, but must be synchronous");
   }
 
-  readonly #fail: Fail = (...failure) => (this.#failure ??= this.#createError(...failure));
+  readonly #recordFailure: FailureHandler = (...errorArgs) =>
+    (this.#failure ??= this.#createError(...errorArgs));
 
   #createError(
     method: ApplicationErrorCode,
-    what: string,
+    problem: string,
     options?: ErrorOptions,
   ): ApplicationError {
     const name = method === "load" && loadsChunks(this.#application) ? "loadChunks" : method;
     const where = method === "apply" ? ` (at log index ${this.#applyingIndex})` : "";
-    return new ApplicationError(method, `the application's ${name}() ${what}${where}`, options);
+    return new ApplicationError(method, `the application's ${name}() ${problem}${where}`, options);
   }
 }
 

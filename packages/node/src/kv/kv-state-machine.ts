@@ -22,8 +22,8 @@ import { ApplicationCost, type Stopwatch } from "./application-cost.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication } from "./application.ts";
 import type { ChangeLog } from "./mvcc/change-log.ts";
-import { IdleRange, type WatchedRange } from "./mvcc/idle-range.ts";
-import { noteDropped } from "./memory/dropped-memory.ts";
+import { IdleRangeScan, type WatchedRange } from "./mvcc/idle-range-scan.ts";
+import { reportUnreferenced } from "./memory/dropped-memory.ts";
 import { HostedApplication, shortHash } from "./hosted-application.ts";
 import type { StateCheck } from "./commands/kv-command.ts";
 import { KvRestorer } from "./snapshot/kv-restorer.ts";
@@ -42,7 +42,7 @@ import { SplitWork } from "./split-work.ts";
 import { WorkEstimate } from "./work-estimate.ts";
 import { keysInOrder } from "./mvcc/sort-versions.ts";
 import type { OldVersions } from "./mvcc/version-store.ts";
-import { NONE } from "./mvcc/version-table.ts";
+import { NO_SLOT } from "./mvcc/version-table.ts";
 
 /** Version of the state hash algorithm. Only hashes of the same version can be compared. */
 const HASH_VERSION = 1;
@@ -51,14 +51,14 @@ const HASH_VERSION = 1;
  * user's state machine). Bits 2 to 6 then hold the application's own `hashVersion`. A member that
  * does not hash the application has a different version, and so skips the comparison.
  */
-const WITH_APPLICATION = 0x80;
+const APPLICATION_HASHED_BIT = 0x80;
 /**
  * Compacted history is freed gradually. Each applied entry frees a fixed number of old changes,
  * plus a few for each change that it makes. Freeing must outpace the writes, because a snapshot may
  * be waiting for it.
  */
-const SWEPT_PER_ENTRY = 16;
-const SWEPT_PER_CHANGE = 3;
+const CHANGES_FREED_PER_ENTRY = 16;
+const CHANGES_FREED_PER_NEW_CHANGE = 3;
 /**
  * Estimated CPU costs, in the work units of ports/work.ts. `ENTRY_WORK` is for applying an entry
  * that changes nothing. `LIST_ITEM_WORK` is for sorting and sending one item of a list.
@@ -125,7 +125,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Lets a typed application validate a command, and returns the bytes to propose. */
   screenCommand(command: Uint8Array): Uint8Array {
-    return this.#application?.screen(command) ?? command;
+    return this.#application?.validateCommand(command) ?? command;
   }
 
   /** Read access to the application. Null if there is none, or while its state is half loaded. */
@@ -164,18 +164,18 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const state = this.#state;
     assert(entry.index > state.appliedIndex, "an entry was applied twice");
     state.appliedIndex = entry.index;
-    const { revision } = state;
-    const { end } = state.versions.changes;
+    const { revision: revisionBefore } = state;
+    const { end: changesEndBefore } = state.versions.changes;
     const result = this.#applyCommand(entry);
     assert(!state.isStaging, "an entry has not made the writes that were staged for it");
     // The store level is the version of the data format. Level 1, that of release 0.1, keeps only
     // the newest values.
-    if (!hasFeature(state, "mvcc") && state.revision > revision) {
+    if (!hasFeature(state, "mvcc") && state.revision > revisionBefore) {
       state.versions.compact(state.revision);
     }
-    const changeCount = state.versions.changes.end - end;
+    const changeCount = state.versions.changes.end - changesEndBefore;
     this.#splitWork.sweep(
-      SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * changeCount,
+      CHANGES_FREED_PER_ENTRY + CHANGES_FREED_PER_NEW_CHANGE * changeCount,
       this.#retainChangesFrom,
     );
     state.versions.work += ENTRY_WORK + workOfBytes(entry.data.length);
@@ -278,17 +278,17 @@ export class KvStateMachine implements StateMachine<KvResult> {
   restore(scope: "all" | "storeOnly" = "all"): StateRestorer {
     let isApplicationLoaded = scope === "storeOnly";
     const load = async (chunks: Chunks, clock: Clock): Promise<void> => {
-      const application = this.#applicationToLoad();
+      const application = this.#requireApplicationForSnapshot();
       this.#isLoading = true;
       await application.load(chunks, clock);
       isApplicationLoaded = true;
     };
     const onLoaded = (state: KvState, hasApplication: boolean): void => {
-      if (hasApplication && scope === "all") this.#applicationToLoad();
+      if (hasApplication && scope === "all") this.#requireApplicationForSnapshot();
       assert(isApplicationLoaded || !hasApplication, "the application has not loaded its state");
       this.#isLoading = false;
-      noteDropped(this.#state.versions.reservedBytes);
-      this.#state.versions.pins.abandon();
+      reportUnreferenced(this.#state.versions.reservedBytes);
+      this.#state.versions.pins.invalidateAllReaders();
       this.#state = state;
       this.#splitWork = new SplitWork(state, this.#createClientCommands);
       this.#lastCheck = null;
@@ -315,7 +315,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   read(key: Uint8Array): KeyValue | null {
     const { versions, revision } = this.#state;
     const found = versions.findAt(key, { revision, sub: Infinity });
-    if (found === NONE) return null;
+    if (found === NO_SLOT) return null;
     const { createRevision, modRevision, version } = versions.fieldsOf(found);
     return { value: versions.valueOf(found), createRevision, modRevision, version };
   }
@@ -379,7 +379,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** All leases, ordered by expiry time. */
   leases(): readonly Lease[] {
     this.#state.versions.work += LIST_ITEM_WORK * this.leaseCount;
-    return this.#state.leases.byEnd();
+    return this.#state.leases.sortedByExpiry();
   }
 
   get leaseCount(): number {
@@ -388,7 +388,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** No lease expires before this cluster time, in ms. Infinity if there are no leases. */
   get noLeaseEndsBeforeMs(): number {
-    return this.#state.leases.noneEndsBeforeMs;
+    return this.#state.leases.earliestPossibleExpiryMs;
   }
 
   /** The changes that are still available to watchers, by position: see {@link ChangeLog}. */
@@ -413,8 +413,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { versions } = this.#state;
     const version = versions.changes.versionAt(position);
     const kv = versions.recordOf(version);
-    const before = isPreviousWanted ? versions.beforeRevisionOf(version) : NONE;
-    const prevKv = before === NONE ? null : versions.recordOf(before);
+    const previousVersion = isPreviousWanted ? versions.prevKvVersionOf(version) : NO_SLOT;
+    const prevKv = previousVersion === NO_SLOT ? null : versions.recordOf(previousVersion);
     return { type: kv.version === 0 ? "delete" : "put", kv, prevKv };
   }
 
@@ -429,7 +429,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Frees a small batch of compacted history. Returns whether there may be more. */
   sweep(): boolean {
-    return this.#state.versions.sweep(SWEPT_PER_ENTRY * 16, this.#retainChangesFrom);
+    return this.#state.versions.sweep(CHANGES_FREED_PER_ENTRY * 16, this.#retainChangesFrom);
   }
 
   /**
@@ -495,8 +495,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * Creates a scan that can prove that a watched range did not change in the compacted revisions.
    * Valid until a snapshot is restored.
    */
-  idleRange(range: WatchedRange): IdleRange {
-    return new IdleRange(this.#state.versions, range);
+  idleRange(range: WatchedRange): IdleRangeScan {
+    return new IdleRangeScan(this.#state.versions, range);
   }
 
   get keyCount(): number {
@@ -548,7 +548,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** The size of the application's replies that are remembered for retries. */
   get replyBytes(): number {
-    return this.#state.sessions.replies.sizeBytes;
+    return this.#state.sessions.applicationReplies.sizeBytes;
   }
 
   /** Whether the session stores a reply to this write, which makes the write a retry. */
@@ -638,7 +638,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     );
   };
 
-  #applicationToLoad(): HostedApplication {
+  #requireApplicationForSnapshot(): HostedApplication {
     if (this.#application !== null) return this.#application;
     throw new KvSnapshotError("application", "it contains the state of an application");
   }
@@ -686,7 +686,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const applicationVersionBits = application.hashVersion << 2;
     return {
       index,
-      hashVersion: HASH_VERSION | WITH_APPLICATION | applicationVersionBits,
+      hashVersion: HASH_VERSION | APPLICATION_HASHED_BIT | applicationVersionBits,
       stateHash,
     };
   }

@@ -5,16 +5,16 @@ import { isOneKey, visitRange } from "./mvcc/key-range.ts";
 import { checkRevision } from "./mvcc/revision-check.ts";
 
 /** The heap overhead of one record in a reply, besides its key and value. */
-export const RECORD_BYTES = 384;
+export const REPLY_RECORD_OVERHEAD_BYTES = 384;
 
 /**
  * The most keys that one estimate scans. Estimating must cost far less than serving the request. A
  * range with more keys is assumed to cover the whole store.
  */
-const SCANNED_MAX = 256;
+const SCANNED_KEYS_MAX = 256;
 
 const REPLY_MAX_BYTES: number =
-  LIMITS.longReturnedRecords.value * RECORD_BYTES + LIMITS.returnedBytes.value;
+  LIMITS.longReturnedRecords.value * REPLY_RECORD_OVERHEAD_BYTES + LIMITS.returnedBytes.value;
 
 const NO_RANGE_END = new Uint8Array(0);
 const DEFAULT_READ_OPTIONS = { revision: 0, limit: 0, keysOnly: false } as const;
@@ -22,7 +22,7 @@ const DEFAULT_READ_OPTIONS = { revision: 0, limit: 0, keysOnly: false } as const
 /** Estimates the memory that the records of one reply would take, if it were built now. */
 export class ReplySize {
   readonly #state: KvState;
-  #keysLeftToScan: number = SCANNED_MAX;
+  #keysLeftToScan: number = SCANNED_KEYS_MAX;
 
   constructor(state: KvState) {
     this.#state = state;
@@ -33,57 +33,73 @@ export class ReplySize {
    * an earlier pending write, will add.
    */
   ofTransaction({ success, failure }: Transaction): number {
-    return Math.min(REPLY_MAX_BYTES, Math.max(this.#ofBranch(success), this.#ofBranch(failure)));
+    return Math.min(
+      REPLY_MAX_BYTES,
+      Math.max(this.#estimateBranch(success), this.#estimateBranch(failure)),
+    );
   }
 
   ofKey(key: Uint8Array): number {
-    return this.#ofKeys({ key, rangeEnd: NO_RANGE_END }, DEFAULT_READ_OPTIONS);
+    return this.#estimateByScanning({ key, rangeEnd: NO_RANGE_END }, DEFAULT_READ_OPTIONS);
   }
 
   ofRange(selection: RangeSelection): number {
     if (selection.countOnly || checkRevision(this.#state, selection.revision) !== null) return 0;
     const { sortOrder, sortTarget, minModRevision, maxModRevision, limit } = selection;
-    const filterBoundsSum =
+    const revisionFiltersSum =
       minModRevision + maxModRevision + selection.minCreateRevision + selection.maxCreateRevision;
-    const stopsAtLimit = sortOrder !== "descend" && sortTarget === "key" && filterBoundsSum === 0;
-    const bytes = this.#ofKeys(selection, stopsAtLimit ? selection : { ...selection, limit: 0 });
+    const stopsAtLimit =
+      sortOrder !== "descend" && sortTarget === "key" && revisionFiltersSum === 0;
+    const bytes = this.#estimateByScanning(
+      selection,
+      stopsAtLimit ? selection : { ...selection, limit: 0 },
+    );
     const recordMaxBytes =
-      RECORD_BYTES + KEY_MAX_BYTES + (selection.keysOnly ? 0 : VALUE_MAX_BYTES);
+      REPLY_RECORD_OVERHEAD_BYTES + KEY_MAX_BYTES + (selection.keysOnly ? 0 : VALUE_MAX_BYTES);
     return limit > 0 ? Math.min(bytes, limit * recordMaxBytes) : bytes;
   }
 
-  #ofBranch(operations: readonly Operation[]): number {
+  #estimateBranch(operations: readonly Operation[]): number {
     let bytes = 0;
-    for (const step of operations) {
-      if (step.kind === "txn") bytes += this.ofTransaction(step);
-      else if (step.kind === "range") bytes += this.ofRange(step);
-      else if (step.prevKv) {
+    for (const operation of operations) {
+      if (operation.kind === "txn") bytes += this.ofTransaction(operation);
+      else if (operation.kind === "range") bytes += this.ofRange(operation);
+      else if (operation.prevKv) {
         bytes +=
-          step.kind === "put" ? this.ofKey(step.key) : this.#ofKeys(step, DEFAULT_READ_OPTIONS);
+          operation.kind === "put"
+            ? this.ofKey(operation.key)
+            : this.#estimateByScanning(operation, DEFAULT_READ_OPTIONS);
       }
     }
     return bytes;
   }
 
-  #ofKeys(range: KeyRange, read: Pick<RangeSelection, keyof typeof DEFAULT_READ_OPTIONS>): number {
+  #estimateByScanning(
+    range: KeyRange,
+    readOptions: Pick<RangeSelection, keyof typeof DEFAULT_READ_OPTIONS>,
+  ): number {
     const { versions } = this.#state;
-    const moment = {
-      revision: read.revision > 0 ? read.revision : this.#state.revision,
+    const readRevision = {
+      revision: readOptions.revision > 0 ? readOptions.revision : this.#state.revision,
       sub: Infinity,
     };
     let [bytes, count] = [0, 0];
-    visitRange(versions, range, moment, (version) => {
+    visitRange(versions, range, readRevision, (version) => {
       bytes +=
-        RECORD_BYTES + (read.keysOnly ? versions.keyOf(version).length : versions.bytesOf(version));
+        REPLY_RECORD_OVERHEAD_BYTES +
+        (readOptions.keysOnly ? versions.keyOf(version).length : versions.bytesOf(version));
       count += 1;
       if (!isOneKey(range)) this.#keysLeftToScan -= 1;
-      return count !== read.limit && this.#keysLeftToScan >= 0;
+      return count !== readOptions.limit && this.#keysLeftToScan >= 0;
     });
     return this.#keysLeftToScan < 0 && !isOneKey(range) ? this.#worstCaseBytes() : bytes;
   }
 
   #worstCaseBytes(): number {
     const { keyCount, payloadBytes, oldVersionBytes } = this.#state.versions;
-    return Math.min(REPLY_MAX_BYTES, keyCount * RECORD_BYTES + payloadBytes + oldVersionBytes);
+    return Math.min(
+      REPLY_MAX_BYTES,
+      keyCount * REPLY_RECORD_OVERHEAD_BYTES + payloadBytes + oldVersionBytes,
+    );
   }
 }

@@ -10,11 +10,11 @@ import type {
 } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./state/kv-state.ts";
-import { tooManyLeases } from "./state/lease-table.ts";
+import { tooManyLeasesMessage } from "./state/lease-table.ts";
 import { revisionCompactedRefusal, checkRevision } from "./mvcc/revision-check.ts";
 import { applyConditionalWrite } from "./transaction/conditional-write.ts";
 import { type RunStart, TransactionRun } from "./transaction/transaction-run.ts";
-import { NONE } from "./mvcc/version-table.ts";
+import { NO_SLOT } from "./mvcc/version-table.ts";
 
 /**
  * The result of applying a change. `reply` goes to the waiting client. `storedResult` is kept in
@@ -37,19 +37,19 @@ export type PreparedTransaction = TransactionChange & { readonly run?: Transacti
  * Returns null for a retry if that revision is compacted, or if the session's stored result is not
  * a transaction's.
  */
-export function findRunStart(
+export function findEvaluationPoint(
   state: KvState,
   session: SessionOperation | null,
   clusterTimeMs: number,
 ): RunStart | null {
   const stored = session === null ? undefined : state.sessions.responseTo(session);
   if (stored !== undefined) {
-    return stored.kind === "txn" ? findRetryStart(state, stored, clusterTimeMs) : null;
+    return stored.kind === "txn" ? findRetryEvaluationPoint(state, stored, clusterTimeMs) : null;
   }
   return { revision: state.revision, clusterTimeMs, isRepeat: false };
 }
 
-function findRetryStart(
+function findRetryEvaluationPoint(
   state: KvState,
   stored: ChangeResult & { kind: "txn" },
   clusterTimeMs: number,
@@ -70,7 +70,7 @@ function reuseOrCreateRun(
 }
 
 /** Applies a client's change. `owner` is its sender. */
-export function changeStore(
+export function applyClientChange(
   state: KvState,
   command: KeyChange | StoreChange,
   entry: LogEntry,
@@ -79,7 +79,7 @@ export function changeStore(
   const at = { index: entry.index, term: entry.term };
   const isKeyChange = command.kind === "put" || command.kind === "delete";
   const outcome = isKeyChange
-    ? changeKey(state, command, at)
+    ? applyKeyChange(state, command, at)
     : applyStoreChange(state, command, at, owner);
   if ("reply" in outcome) return outcome;
   if ("kind" in outcome) return { storedResult: outcome, reply: outcome };
@@ -108,12 +108,12 @@ export function replyToDuplicate(
     return { kind: "refusal", revision, refusal: { code: stored.code } };
   }
   if (stored.kind === "commandApplied") {
-    const answer = state.sessions.replies.get(stored.at.index);
+    const answer = state.sessions.applicationReplies.get(stored.at.index);
     if (answer === undefined) return stored;
     return { kind: "applicationAnswer", revision, answer, original: stored.at };
   }
   if (stored.kind !== "txn" || command.kind !== "txn") return stored;
-  const start = findRetryStart(state, stored, state.clusterTimeMs);
+  const start = findRetryEvaluationPoint(state, stored, state.clusterTimeMs);
   const outcome = start === null ? null : reuseOrCreateRun(state, command, start).finish();
   const answer = outcome === null || "code" in outcome ? null : outcome.answer;
   if (answer !== null) return { kind: "txnAnswer", revision, at: stored.at, answer };
@@ -121,12 +121,14 @@ export function replyToDuplicate(
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
 }
 
-function changeKey(state: KvState, command: KeyChange, at: EntryId): ChangeResult {
+function applyKeyChange(state: KvState, command: KeyChange, at: EntryId): ChangeResult {
   const { versions } = state;
   const { key, ifRevision = null } = command;
-  const found = ifRevision === null && command.kind === "put" ? NONE : versions.find(key);
+  const currentVersion =
+    ifRevision === null && command.kind === "put" ? NO_SLOT : versions.find(key);
   if (ifRevision !== null) {
-    const currentRevision = found === NONE ? 0 : versions.fieldsOf(found).modRevision;
+    const currentRevision =
+      currentVersion === NO_SLOT ? 0 : versions.fieldsOf(currentVersion).modRevision;
     if (currentRevision !== ifRevision) {
       return { kind: "conditionFailed", revision: state.revision, currentRevision, at };
     }
@@ -137,10 +139,10 @@ function changeKey(state: KvState, command: KeyChange, at: EntryId): ChangeResul
     const created = state.put(key, command.value, { revision, sub: 0, lease: null });
     return { kind: "put", revision, created, at };
   }
-  const deleted = found !== NONE;
+  const deleted = currentVersion !== NO_SLOT;
   if (deleted) {
     state.revision += 1;
-    state.delete(found, { revision: state.revision, sub: 0 });
+    state.delete(currentVersion, { revision: state.revision, sub: 0 });
   }
   return { kind: "deleted", revision: state.revision, deleted, at };
 }
@@ -154,7 +156,7 @@ function applyStoreChange(
   if (!hasFeature(state, "mvcc")) return { code: "notUpgraded" };
   switch (command.kind) {
     case "txn":
-      return transact(state, command, at);
+      return applyTransaction(state, command, at);
     case "compact":
       return compact(state, command.revision, at);
     case "leaseGrant": {
@@ -165,7 +167,7 @@ function applyStoreChange(
         return {
           code: "overloaded",
           reason: "tooManyLeases",
-          message: tooManyLeases(LIMITS.leases.value),
+          message: tooManyLeasesMessage(LIMITS.leases.value),
         };
       }
       const ttlMs = Math.max(command.ttlMs, LIMITS.leaseTtlMinMs.value);
@@ -179,7 +181,7 @@ function applyStoreChange(
   }
 }
 
-function transact(
+function applyTransaction(
   state: KvState,
   command: PreparedTransaction,
   at: EntryId,

@@ -10,25 +10,25 @@ import type {
 import { LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import { hasFeature } from "./primitives/features.ts";
 import type { KvState } from "./state/kv-state.ts";
-import { type Extent, LEAF_MAX } from "./mvcc/key-order.ts";
-import { endOf, isOneKey, LEAF_WORK, visitUntil } from "./mvcc/key-range.ts";
-import { SHORTCUT_STEPS } from "./mvcc/version-shortcuts.ts";
-import { NONE } from "./mvcc/version-table.ts";
-import { findRunStart } from "./store-change.ts";
-import { LEGACY_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
+import { type RangeSizeBounds, LEAF_MAX_KEYS } from "./mvcc/key-order.ts";
+import { endOf, isOneKey, WORK_PER_LEAF, visitRangeUntilWorkLimit } from "./mvcc/key-range.ts";
+import { VERSIONS_PER_SHORTCUT } from "./mvcc/version-shortcuts.ts";
+import { NO_SLOT } from "./mvcc/version-table.ts";
+import { findEvaluationPoint } from "./store-change.ts";
+import { LEGACY_LIMITS, UNCHARGED_FULL_SCANS } from "./transaction/transaction-limits.ts";
 
 /*
- * CPU costs, in the abstract work units defined in ports/work.ts. `STEP_WORK` is the fixed cost of
- * each condition or operation in a transaction. If you change it or `KEY_WORK`, update
- * docs/reference/store.md.
+ * CPU costs, in the abstract work units defined in ports/work.ts. `WORK_PER_STEP` is the fixed cost
+ * of each condition or operation in a transaction. If you change it or `WORK_PER_SCANNED_KEY`,
+ * update docs/reference/store.md.
  */
-const STEP_WORK = 100;
+const WORK_PER_STEP = 100;
 /**
  * The cost per live key in a range: visiting it and the deleted keys around it, and sorting it by
  * revision.
  */
-const KEY_WORK = 10;
-const DELETED_KEY_WORK = 60;
+const WORK_PER_SCANNED_KEY = 10;
+const WORK_PER_KEY_DELETION = 60;
 const COMPARED_BYTES_PER_WORK = 512;
 /**
  * Bytes per work unit for a put with `ignoreValue`, which copies the current value. The copy is
@@ -37,7 +37,7 @@ const COMPARED_BYTES_PER_WORK = 512;
  */
 const COPIED_BYTES_PER_WORK = 4;
 
-const ONE_KEY: Extent = { leaves: 0, slots: 1, existing: 1 };
+const ONE_KEY_EXTENT: RangeSizeBounds = { leaves: 0, slots: 1, liveKeys: 1 };
 const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /**
@@ -51,20 +51,20 @@ export class WorkEstimate {
    * The estimate stops scanning keys to measure their values when the store's running total of work
    * reaches this number.
    */
-  readonly #measureUntilWork: number;
+  readonly #workCounterLimit: number;
   /** The revision that the transaction starts from. */
   #revision = 0;
   /*
    * How many more keys the transaction may scan, and how many more it may delete. The store stops a
    * transaction at these limits, so the estimate need not count keys beyond them.
    */
-  #keysLeft: number = LIMITS.scannedKeys.value;
+  #scannableKeysLeft: number = LIMITS.scannedKeys.value;
   #deletesLeft: number;
   /**
-   * The cost of the scanned keys that count against `#keysLeft`. It is summed over the whole
+   * The cost of the scanned keys that count against `#scannableKeysLeft`. It is summed over the whole
    * transaction, not per branch.
    */
-  #keyWork = 0;
+  #scannedKeyWork = 0;
   #writtenBytes = 0;
   readonly #allowsLargeDeletes: boolean;
   #deleteWork = 0;
@@ -75,12 +75,12 @@ export class WorkEstimate {
   #unlimitedScanWork = 0;
 
   /**
-   * `scanWork` is the work that the estimate itself may spend on scanning keys to measure their
-   * values.
+   * `measurementBudget` is the work that the estimate itself may spend on scanning keys to measure
+   * their values.
    */
-  constructor(state: KvState, scanWork: number) {
+  constructor(state: KvState, measurementBudget: number) {
     this.#state = state;
-    this.#measureUntilWork = state.versions.work + scanWork;
+    this.#workCounterLimit = state.versions.work + measurementBudget;
     this.#allowsLargeDeletes = hasFeature(state, "largeRevisions");
     this.#deletesLeft = this.#allowsLargeDeletes
       ? state.versions.keyCount
@@ -90,31 +90,32 @@ export class WorkEstimate {
   /**
    * The part of the estimate that the leader ignores when it decides whether a write is too
    * expensive. It consists of all deletions, plus the scans for conditions and deletes, up to the
-   * cost of `FREE_SCANS` scans of the whole store. This lets a client compare and delete a range of
-   * any size.
+   * cost of `UNCHARGED_FULL_SCANS` scans of the whole store. This lets a client compare and delete
+   * a range of any size.
    */
   get exemptWork(): number {
     if (this.#unlimitedScanWork === 0) return 0;
     const storeExtent = this.#extentOf(ALL_KEYS);
-    const scanWork = FREE_SCANS * this.#costOfScan(storeExtent, this.#revision, Infinity).work;
+    const scanWork =
+      UNCHARGED_FULL_SCANS * this.#costOfScan(storeExtent, this.#revision, Infinity).work;
     return this.#deleteWork + Math.min(this.#unlimitedScanWork, scanWork);
   }
 
   ofTransaction(transaction: Transaction, session: SessionOperation | null): number {
-    const start = findRunStart(this.#state, session, 0);
+    const start = findEvaluationPoint(this.#state, session, 0);
     if (start === null) return 0;
     this.#revision = start.revision;
     const work = this.#ofTransaction(transaction);
-    return Math.ceil(work + this.#keyWork + this.#deleteWork);
+    return Math.ceil(work + this.#scannedKeyWork + this.#deleteWork);
   }
 
   ofRevocation(id: LeaseId): number {
-    return (KEY_WORK + DELETED_KEY_WORK) * this.#state.leases.keysOf(id).size;
+    return (WORK_PER_SCANNED_KEY + WORK_PER_KEY_DELETION) * this.#state.leases.keysOf(id).size;
   }
 
   #ofTransaction({ compare, success, failure }: Transaction): number {
-    let work = STEP_WORK * (compare.length + success.length + failure.length);
-    for (const one of compare) work += this.#ofCompare(one);
+    let work = WORK_PER_STEP * (compare.length + success.length + failure.length);
+    for (const condition of compare) work += this.#ofCompare(condition);
     return work + Math.max(this.#ofBranch(success), this.#ofBranch(failure));
   }
 
@@ -133,32 +134,32 @@ export class WorkEstimate {
     const extent = this.#extentOf(compare);
     const bytes = compare.target === "value" ? extent.slots * compare.operand.length : 0;
     const compareWork = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
-    return this.#ofUnlimitedScan(compare, extent) + compareWork;
+    return this.#ofCompareOrDeleteScan(compare, extent) + compareWork;
   }
 
   #ofPut({ key, value, ignoreValue }: Extract<Operation, { kind: "put" }>): number {
     const { versions } = this.#state;
     this.#writtenBytes += value.length;
-    const currentVersion = ignoreValue ? versions.find(key) : NONE;
-    return currentVersion === NONE
+    const currentVersion = ignoreValue ? versions.find(key) : NO_SLOT;
+    return currentVersion === NO_SLOT
       ? 0
       : (versions.bytesOf(currentVersion) - key.length) / COPIED_BYTES_PER_WORK;
   }
 
   #ofDelete(range: KeyRange): number {
     const extent = this.#extentOf(range);
-    const deleted = Math.min(extent.existing, this.#deletesLeft);
+    const deleted = Math.min(extent.liveKeys, this.#deletesLeft);
     this.#deletesLeft -= deleted;
-    this.#deleteWork += DELETED_KEY_WORK * deleted;
-    return this.#ofUnlimitedScan(range, extent);
+    this.#deleteWork += WORK_PER_KEY_DELETION * deleted;
+    return this.#ofCompareOrDeleteScan(range, extent);
   }
 
   /**
    * The cost of scanning for a condition or a delete. With the feature `largeRevisions`, the limit
    * on scanned keys does not stop such a scan.
    */
-  #ofUnlimitedScan(range: KeyRange, extent: Extent): number {
-    if (!this.#allowsLargeDeletes) return this.#ofScan(extent, this.#revision);
+  #ofCompareOrDeleteScan(range: KeyRange, extent: RangeSizeBounds): number {
+    if (!this.#allowsLargeDeletes) return this.#ofLimitedScan(extent, this.#revision);
     const { work } = this.#costOfScan(extent, this.#revision, Infinity);
     if (!isOneKey(range)) this.#unlimitedScanWork += work;
     return work;
@@ -171,59 +172,62 @@ export class WorkEstimate {
     const isReadable = revision > 0 && revision >= this.#state.versions.compactRevision;
     const readRevision = isReadable ? revision : this.#revision;
     const extent = this.#extentOf(selection);
-    const isByValue = sortTarget === "value" && !countOnly && !isOneKey(selection);
+    const sortsByValue = sortTarget === "value" && !countOnly && !isOneKey(selection);
     return (
-      this.#ofScan(extent, readRevision) +
-      (isByValue ? this.#ofSort(selection, extent, readRevision) : 0)
+      this.#ofLimitedScan(extent, readRevision) +
+      (sortsByValue ? this.#ofSort(selection, extent, readRevision) : 0)
     );
   }
 
   /**
-   * Estimates a scan that stops at the limit on scanned keys. Adds the per-key cost to `#keyWork`,
-   * and returns the rest of the cost.
+   * Estimates a scan that stops at the limit on scanned keys. Adds the per-key cost to
+   * `#scannedKeyWork`, and returns the rest of the cost.
    */
-  #ofScan(extent: Extent, revision: number): number {
-    const { keys, work } = this.#costOfScan(extent, revision, this.#keysLeft);
-    this.#keysLeft -= keys;
-    this.#keyWork += KEY_WORK * keys;
-    return work - KEY_WORK * keys;
+  #ofLimitedScan(extent: RangeSizeBounds, revision: number): number {
+    const { keys, work } = this.#costOfScan(extent, revision, this.#scannableKeysLeft);
+    this.#scannableKeysLeft -= keys;
+    this.#scannedKeyWork += WORK_PER_SCANNED_KEY * keys;
+    return work - WORK_PER_SCANNED_KEY * keys;
   }
 
   /**
    * The cost of scanning a range of the key index. The range spans `leaves` leaf nodes with `slots`
-   * keys, of which `existing` are not deleted. A scan normally skips a leaf's deleted keys all at
+   * keys, of which `liveKeys` are not deleted. A scan normally skips a leaf's deleted keys all at
    * once. It must examine them one by one in the first and last leaf, and in leaves that have
    * changed since `revision`. For each key, it also steps past the versions newer than `revision`.
    */
   #costOfScan(
-    { leaves, slots, existing }: Extent,
+    { leaves, slots, liveKeys }: RangeSizeBounds,
     revision: number,
     keysMax: number,
   ): { keys: number; work: number } {
     const { changes, keyCount } = this.#state.versions;
     const newerChanges =
       revision < this.#state.revision ? changes.end - changes.placeOf(revision + 1) : 0;
-    const keys = Math.min(existing + newerChanges, slots, keyCount + newerChanges, keysMax);
-    const examinedSlots = Math.min(slots, LEAF_MAX * (2 + newerChanges));
-    const walkedVersions = Math.min(newerChanges, 2 * SHORTCUT_STEPS * slots);
-    return { keys, work: KEY_WORK * keys + LEAF_WORK * leaves + examinedSlots + walkedVersions };
+    const keys = Math.min(liveKeys + newerChanges, slots, keyCount + newerChanges, keysMax);
+    const examinedSlots = Math.min(slots, LEAF_MAX_KEYS * (2 + newerChanges));
+    const walkedVersions = Math.min(newerChanges, 2 * VERSIONS_PER_SHORTCUT * slots);
+    return {
+      keys,
+      work: WORK_PER_SCANNED_KEY * keys + WORK_PER_LEAF * leaves + examinedSlots + walkedVersions,
+    };
   }
 
   /**
    * The cost of sorting a range by value. Each round of a merge sort compares every byte at most
    * once.
    */
-  #ofSort(selection: RangeSelection, { slots }: Extent, revision: number): number {
+  #ofSort(selection: RangeSelection, { slots }: RangeSizeBounds, revision: number): number {
     const { versions } = this.#state;
     let [count, bytes] = [0, 0];
-    const part = {
+    const scanBounds = {
       range: selection,
       moment: { revision, sub: Infinity },
-      endWork: this.#measureUntilWork,
+      endWork: this.#workCounterLimit,
     };
     const isMeasured =
-      versions.work < this.#measureUntilWork &&
-      visitUntil(versions, part, (version) => {
+      versions.work < this.#workCounterLimit &&
+      visitRangeUntilWorkLimit(versions, scanBounds, (version) => {
         bytes += versions.bytesOf(version);
         return ++count <= LIMITS.scannedKeys.value;
       }) === null;
@@ -237,8 +241,10 @@ export class WorkEstimate {
     return (rounds * (bytes + this.#writtenBytes)) / COMPARED_BYTES_PER_WORK;
   }
 
-  #extentOf(range: KeyRange): Extent {
-    return isOneKey(range) ? ONE_KEY : this.#state.versions.extentOf(range.key, endOf(range));
+  #extentOf(range: KeyRange): RangeSizeBounds {
+    return isOneKey(range)
+      ? ONE_KEY_EXTENT
+      : this.#state.versions.rangeSizeBounds(range.key, endOf(range));
   }
 
   get #storedBytes(): number {

@@ -31,7 +31,7 @@ async function run([
   if (job === "check-app") return await checkApp(firstArg, secondArg);
   if (job === "archive") return await runArchiveJob(JSON.parse(firstArg) as ArchiveJob);
   if (job === "inspect" || job === "verify") {
-    return await examineData(firstArg, secondArg, job === "verify");
+    return await inspectOrVerifyData(firstArg, secondArg, job === "verify");
   }
   throw new Error("this program is started by the quorate command");
 }
@@ -50,12 +50,12 @@ try {
 async function checkBackup(
   input: AsyncIterable<Uint8Array>,
 ): Promise<{ summary: BackupSummary } | { code: BackupErrorCode; message: string }> {
-  const check = new KvRestorer(null);
-  const decoder = new BackupDecoder((content) => check.write(content));
+  const validator = new KvRestorer(null);
+  const decoder = new BackupDecoder((content) => validator.write(content));
   try {
     for await (const chunk of input) decoder.write(chunk);
     const summary = decoder.finish();
-    finishBackupContent(check, summary.header);
+    finishBackupContent(validator, summary.header);
     return { summary };
   } catch (error) {
     if (error instanceof BackupError) return { code: error.code, message: error.message };
@@ -64,10 +64,10 @@ async function checkBackup(
 }
 
 /** Implements `quorate data`. Sends each new percentage of progress to the parent process. */
-async function examineData(
+async function inspectOrVerifyData(
   directory: string,
-  scratch: string,
-  isVerifying: boolean,
+  scratchDirectory: string,
+  verifiesContent: boolean,
 ): Promise<{ report: DirectoryReport } | { refusal: StorageErrorRecord }> {
   let sentPercent = -1;
   const onProgress = (fraction: number): void => {
@@ -76,12 +76,14 @@ async function examineData(
     sentPercent = percent;
   };
   try {
-    return { report: await inspectDirectory({ directory, scratch, isVerifying, onProgress }) };
+    return {
+      report: await inspectDirectory({ directory, scratchDirectory, verifiesContent, onProgress }),
+    };
   } catch (error) {
     if (error instanceof StorageError) return { refusal: toErrorRecord(error) };
     throw error;
   } finally {
     // The parent `quorate` command also removes the scratch directory, but cannot if it was killed.
-    rmSync(scratch, { recursive: true, force: true });
+    rmSync(scratchDirectory, { recursive: true, force: true });
   }
 }

@@ -42,22 +42,22 @@ export class RecordingCluster extends Cluster {
 
   /** Returns the cues recorded since the last call. */
   takeCues(): SimulatedCue[] {
-    this.#readTraces();
+    this.#addTraceCue();
     return this.#cues.splice(0);
   }
 
   override crash(id: NodeId): void {
-    this.#addFault({ kind: "crash", id });
+    this.#addFaultCue({ kind: "crash", id });
     super.crash(id);
   }
 
   override isolate(...side: readonly NodeId[]): void {
-    this.#addFault({ kind: "partition", side });
+    this.#addFaultCue({ kind: "partition", side });
     super.isolate(...side);
   }
 
   override heal(): void {
-    this.#addFault({ kind: "partition", side: [] });
+    this.#addFaultCue({ kind: "partition", side: [] });
     super.heal();
   }
 
@@ -75,12 +75,12 @@ export class RecordingCluster extends Cluster {
     return this.core(id).role === "leader";
   }
 
-  #addFault(cue: SimulatedCue): void {
-    this.#readTraces();
+  #addFaultCue(cue: SimulatedCue): void {
+    this.#addTraceCue();
     this.#cues.push(cue);
   }
 
-  #readTraces(): void {
+  #addTraceCue(): void {
     const pages = [...this.#traces].map(([id, trace]): SimulatedPage => {
       const { bootId, cells, checkpoint } = trace;
       const line = {
@@ -120,7 +120,12 @@ function recordingCoreClass(
       // Playback needs only the order of the inputs, so a counter serves as the time.
       const recordTime = (): void => void cells.push("time", (inputCount += 1), END);
       super(
-        { cells, atRest: () => undefined, beforeTick: recordTime, beforeInput: recordTime },
+        {
+          cells,
+          onOutputDrained: () => undefined,
+          beforeTick: recordTime,
+          beforeInput: recordTime,
+        },
         ...args,
       );
       this.recordState();

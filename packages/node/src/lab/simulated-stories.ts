@@ -70,7 +70,7 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
     setup: { logs: { n1: [], n2: [], n3: [], n4: [], n5: [] }, voters: ["n1", "n2", "n3"] },
     coreWithoutRule: WithoutJointConsensus,
     missingRule: "joint",
-    prepare: electFirst,
+    prepare: electN1,
     *play(cluster) {
       cluster.isolate("n2", "n3");
       cluster.changeMembers("n1", { voters: cluster.ids }, { force: true });
@@ -87,9 +87,9 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
       } else {
         cluster.campaign("n1");
         cluster.elect("n2");
-        putAt(cluster, "n1", "1");
-        putAt(cluster, "n2", "2");
-        putAt(cluster, "n2", "3");
+        proposePut(cluster, "n1", "1");
+        proposePut(cluster, "n2", "2");
+        proposePut(cluster, "n2", "3");
       }
       cluster.tick(TICKS.heartbeatTicks);
       yield;
@@ -98,7 +98,7 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
   "slow-link": {
     setup: { logs: { n1: [], n2: [], n3: [] } },
     coreWithoutRule: WithoutPreVote,
-    prepare: electFirst,
+    prepare: electN1,
     *play(cluster) {
       cluster.isolate("n3");
       cluster.tick(6 * TICKS.electionTicks);
@@ -149,12 +149,12 @@ function getStory(name: string): SimulatedStory {
   return story;
 }
 
-function electFirst(cluster: Cluster): void {
+function electN1(cluster: Cluster): void {
   cluster.elect("n1");
   cluster.tick(TICKS.heartbeatTicks);
 }
 
-function putAt(cluster: Cluster, id: NodeId, value: string): void {
+function proposePut(cluster: Cluster, id: NodeId, value: string): void {
   const data = encodeCommand({ kind: "put", key: Buffer.from("x"), value: Buffer.from(value) });
   cluster.step(id, (core) => core.propose(data));
 }

@@ -30,7 +30,7 @@ interface Dependencies {
   readonly disk: Pick<Disk, "logState">;
   readonly roster: Pick<Roster, "supportedLevel" | "anyServesEtcd">;
   /** An operator's request not to upgrade the store's data format automatically. */
-  readonly hold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
+  readonly upgradeHold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
 }
 
 /** Interval at which a leader checks for maintenance work. */
@@ -45,7 +45,7 @@ const TIMESTAMP_INTERVAL_MS = 1000;
  * clock. Reading the clock costs more than applying a small entry, so a sample is taken only once
  * per this many entries.
  */
-const SAMPLE_ENTRIES = 64;
+const ENTRIES_PER_RETENTION_SAMPLE = 64;
 
 /**
  * A leader's background work, proposed through the log so that every member does the same. It
@@ -60,16 +60,16 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #view: RaftView | null = null;
   #isStopped = false;
   #isProposing = false;
-  #isSweeping = false;
+  #isFreeingHistory = false;
   #lastMaintainMs = 0;
-  #checkedRevision = 0;
+  #revisionAtLastMaintain = 0;
   /**
    * The last term for which this node proposed an epoch. An epoch is a random id that each leader
    * writes to the log before its first write. Clients compare epochs to detect that the cluster's
    * history was replaced, as by a restore. Reset to 0 if the proposal fails.
    */
-  #epochTerm = 0;
-  #applicationChecksLeft = 0;
+  #termOfProposedEpoch = 0;
+  #applicationHashChecksLeft = 0;
   /** The cluster time of the application's last command. */
   #lastApplicationCommandMs = 0;
   #appliedIndex = 0;
@@ -103,7 +103,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#view = after;
     this.#node.clusterClock.onStep(before, after, this.#isServingWrites(before));
     this.#appliedAtLastStep = this.#appliedIndex;
-    this.#sweep();
+    this.#freeCompactedHistory();
     if (after.role !== "leader") {
       this.#timer?.cancel();
       this.#timer = null;
@@ -111,11 +111,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
     }
     const { store } = this.#node;
     if (this.#needsEpoch(after.currentTerm)) this.#beginEpoch(after.currentTerm);
-    else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
+    else if (store.level < NEWEST_LEVEL) this.#proposeUpgradeIfAllowed(after);
     // The etcd API serves no requests while the store is at revision 0. Marking the API as served
     // creates the first revision, so do it now instead of at the next periodic check.
-    if (store.revision === 0) this.#markEtcdApi();
-    this.#timer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => this.#check());
+    if (store.revision === 0) this.#recordWhetherEtcdIsServed();
+    this.#timer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => this.#runPeriodicMaintenance());
   }
 
   onMessage(message: RaftMessage): void {
@@ -130,13 +130,13 @@ export class Housekeeper implements DriverObserver<KvResult> {
     // user's own state machine leave the revision unchanged, so request two checks explicitly: one
     // computes the hashes, and the next compares them.
     if (result?.kind === "applicationAnswer" && this.#node.store.comparesApplication) {
-      this.#applicationChecksLeft = 2;
+      this.#applicationHashChecksLeft = 2;
       this.#lastApplicationCommandMs = this.#node.store.clusterTimeMs;
-    } else if (result?.kind === "maintained" && this.#applicationChecksLeft > 0) {
-      if (this.#haveMembersHashed()) this.#applicationChecksLeft -= 1;
+    } else if (result?.kind === "maintained" && this.#applicationHashChecksLeft > 0) {
+      if (this.#haveMembersHashed()) this.#applicationHashChecksLeft -= 1;
     }
-    if (index % SAMPLE_ENTRIES === 0) this.#retention.sample();
-    this.#sweep();
+    if (index % ENTRIES_PER_RETENTION_SAMPLE === 0) this.#retention.sample();
+    this.#freeCompactedHistory();
   }
 
   /**
@@ -160,15 +160,17 @@ export class Housekeeper implements DriverObserver<KvResult> {
    */
   #isServingWrites({ lastApplied, snapshotIndex }: RaftView): boolean {
     const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;
-    return this.#acceptsWrites && !(isApplying && this.#appliedIndex === this.#appliedAtLastStep);
+    return (
+      this.#diskAcceptsWrites && !(isApplying && this.#appliedIndex === this.#appliedAtLastStep)
+    );
   }
 
-  #upgrade({ origin, currentTerm }: RaftView): void {
-    const { store, roster, hold } = this.#node;
-    if (origin === null || this.#isProposing || hold?.isHeld === true) return;
+  #proposeUpgradeIfAllowed({ origin, currentTerm }: RaftView): void {
+    const { store, roster, upgradeHold } = this.#node;
+    if (origin === null || this.#isProposing || upgradeHold?.isHeld === true) return;
     // An operator's hold on upgrades does not apply to a new cluster. A store may look new until
     // this leader has applied its log, so wait for that.
-    if ((hold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
+    if ((upgradeHold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
     // `origin` is the unique id of the cluster's history. A cluster has one only if every member
     // supports level 2, so that level is always safe here.
     const level = Math.max(2, roster.supportedLevel());
@@ -179,7 +181,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
    * Records in the store whether any member serves etcd's API, so that even a leader that cannot
    * reach that member keeps the history that etcd's clients need.
    */
-  #markEtcdApi(): void {
+  #recordWhetherEtcdIsServed(): void {
     const { store, roster } = this.#node;
     if (!hasFeature(store, "etcdApi") || this.#isProposing) return;
     const isServed = roster.anyServesEtcd() ?? store.servesEtcd;
@@ -187,7 +189,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   #needsEpoch(term: Term): boolean {
-    return this.#epochTerm !== term && hasFeature(this.#node.store, "epochs");
+    return this.#termOfProposedEpoch !== term && hasFeature(this.#node.store, "epochs");
   }
 
   /**
@@ -196,39 +198,40 @@ export class Housekeeper implements DriverObserver<KvResult> {
    */
   #beginEpoch(term: Term): void {
     const { proposer, random } = this.#node;
-    if (!this.#acceptsWrites) return;
-    this.#epochTerm = term;
+    if (!this.#diskAcceptsWrites) return;
+    this.#termOfProposedEpoch = term;
     proposer.propose({ kind: "beginEpoch", id: randomId(random) }, null, ({ kind }) => {
-      if (kind !== "applied" && this.#epochTerm === term) this.#epochTerm = 0;
+      if (kind !== "applied" && this.#termOfProposedEpoch === term) this.#termOfProposedEpoch = 0;
     });
   }
 
-  #check(): void {
+  #runPeriodicMaintenance(): void {
     const { clock, store, clusterClock } = this.#node;
-    this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
+    this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#runPeriodicMaintenance());
     // Report a step to the cluster clock. An idle leader may take no Raft step for a long time,
     // which that clock would mistake for a paused process.
     const view = this.#view;
     if (view !== null) clusterClock.onStep(view, view, this.#isServingWrites(view));
     this.#retention.sample();
-    this.#sweep();
-    this.#markEtcdApi();
+    this.#freeCompactedHistory();
+    this.#recordWhetherEtcdIsServed();
     if (!hasFeature(store, "mvcc") || this.#isProposing) return;
     const compactRevision = this.#retention.oldestToKeep();
     const mayLeaseHaveExpired = this.#mayLeaseHaveExpired();
-    const hasChanged = store.revision !== this.#checkedRevision || this.#applicationChecksLeft > 0;
+    const hasChanged =
+      store.revision !== this.#revisionAtLastMaintain || this.#applicationHashChecksLeft > 0;
     const isIntervalOver = clock.nowMs() - this.#lastMaintainMs >= TIMESTAMP_INTERVAL_MS;
     const needsTimestamp = hasChanged || store.noLeaseEndsBeforeMs < Infinity;
     if (!mayLeaseHaveExpired && compactRevision === 0 && !(isIntervalOver && needsTimestamp)) {
       return;
     }
     this.#lastMaintainMs = clock.nowMs();
-    this.#checkedRevision = store.revision;
+    this.#revisionAtLastMaintain = store.revision;
     this.#propose({ kind: "maintain", compactRevision, check: store.lastCheck });
   }
 
   /** While false, nothing is proposed, to avoid adding to the disk's backlog. */
-  get #acceptsWrites(): boolean {
+  get #diskAcceptsWrites(): boolean {
     return this.#node.disk.logState() === "ok";
   }
 
@@ -238,18 +241,18 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   /** Incrementally frees the memory of compacted history, even while there are no writes. */
-  #sweep(): void {
-    if (this.#isSweeping || !this.#node.store.sweep()) return;
-    this.#isSweeping = true;
+  #freeCompactedHistory(): void {
+    if (this.#isFreeingHistory || !this.#node.store.sweep()) return;
+    this.#isFreeingHistory = true;
     this.#node.clock.soon(() => {
-      this.#isSweeping = false;
-      this.#sweep();
+      this.#isFreeingHistory = false;
+      this.#freeCompactedHistory();
     });
   }
 
   #propose(command: HousekeepingCommand): void {
     const { proposer } = this.#node;
-    if (this.#isProposing || !this.#acceptsWrites) return;
+    if (this.#isProposing || !this.#diskAcceptsWrites) return;
     this.#isProposing = true;
     proposer.propose(command, null, () => {
       this.#isProposing = false;

@@ -1,15 +1,15 @@
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { VERSION_BYTES } from "../kv/mvcc/version-pins.ts";
+import { VERSION_OVERHEAD_BYTES } from "../kv/mvcc/version-pins.ts";
 import type { OldVersions } from "../kv/mvcc/version-store.ts";
-import { NONE } from "../kv/mvcc/version-table.ts";
+import { NO_SLOT } from "../kv/mvcc/version-table.ts";
 import { NO_HISTORY_LIMIT, type StoreLimits } from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 
 const MIB = 1024 * 1024;
 /** Interval between samples of the store's revision. */
-const SAMPLE_MS = 5000;
+const SAMPLE_INTERVAL_MS = 5000;
 /** Kubernetes needs at least this much history, because one paginated list may take that long. */
-const ETCD_RETENTION_MS: number = 5 * 60 * 1000;
+const ETCD_MIN_RETENTION_MS: number = 5 * 60 * 1000;
 
 /** A limit that can make the history shorter than `history-ms`. */
 export type HistoryLimit = "quota" | "history-bytes";
@@ -54,14 +54,14 @@ export class RevisionRetention {
     const { historyMs } = this.#limits;
     if (compaction === null || this.#clock.nowMs() - compaction.atMs >= historyMs) return null;
     const revision = Math.min(compaction.revision, this.#store.compactRevision);
-    return revision > this.#revisionAgo(historyMs) ? compaction.limit : null;
+    return revision > this.#revisionAtAge(historyMs) ? compaction.limit : null;
   }
 
   /** Call often, on followers too, so that a new leader knows the age of its revisions. */
   sample(): void {
     const nowMs = this.#clock.nowMs();
     const last = this.#samples.at(-1);
-    if (last !== undefined && nowMs - last.atMs < SAMPLE_MS) return;
+    if (last !== undefined && nowMs - last.atMs < SAMPLE_INTERVAL_MS) return;
     this.#samples.push({ atMs: nowMs, revision: this.#store.revision });
     const lastExpiredIndex = this.#samples.findLastIndex(
       ({ atMs }) => atMs <= nowMs - this.#limits.historyMs,
@@ -74,7 +74,7 @@ export class RevisionRetention {
     const { historyMs, historyRevisions } = this.#limits;
     const { revision } = this.#store;
     const compactRevision = Math.max(0, this.#store.compactRevision);
-    const byAge = Math.min(this.#revisionAgo(historyMs), revision - historyRevisions);
+    const byAge = Math.min(this.#revisionAtAge(historyMs), revision - historyRevisions);
     const [byQuota, byMargin] = [this.#oldestByQuota(), this.#oldestByMargin()];
     const bySize = Math.min(revision, Math.max(byQuota, byMargin, this.#oldestByBytesLimit()));
     if (bySize <= compactRevision) {
@@ -95,7 +95,7 @@ export class RevisionRetention {
   }
 
   /** A revision that the store had reached `ageMs` ago, or 0 if none is known. */
-  #revisionAgo(ageMs: number): number {
+  #revisionAtAge(ageMs: number): number {
     const thenMs = this.#clock.nowMs() - ageMs;
     return this.#samples.findLast(({ atMs }) => atMs <= thenMs)?.revision ?? 0;
   }
@@ -106,7 +106,7 @@ export class RevisionRetention {
     // each version's fixed overhead. Without it, many tiny puts could use far more memory than the
     // other limits allow.
     const marginBytes = this.#hasBytesLimit ? this.#limits.maxBytes : this.#defaultMarginBytes;
-    const liveDataBytes = payloadBytes + keyCount * VERSION_BYTES;
+    const liveDataBytes = payloadBytes + keyCount * VERSION_OVERHEAD_BYTES;
     return this.#marginCutoff.findCutoff(
       oldVersions,
       oldVersions.putBytes - liveDataBytes - marginBytes,
@@ -120,14 +120,14 @@ export class RevisionRetention {
   #oldestByQuota(): number {
     const { usedBytes, payloadBytes, oldVersions } = this.#store;
     const { maxBytes } = this.#limits;
-    const exemptBytes = Math.min(MIB, maxBytes / 64);
-    const excessBytes = usedBytes - Math.max(maxBytes, payloadBytes + exemptBytes);
+    const alwaysKeptBytes = Math.min(MIB, maxBytes / 64);
+    const excessBytes = usedBytes - Math.max(maxBytes, payloadBytes + alwaysKeptBytes);
     if (excessBytes <= 0) return 0;
     return Math.min(
       // Plus one, because the versions that a revision replaced are freed only when that revision
       // itself is compacted.
       this.#quotaCutoff.findCutoff(oldVersions, excessBytes) + 1,
-      this.#recentPutsCutoff.findCutoff(oldVersions, oldVersions.putBytes - exemptBytes),
+      this.#recentPutsCutoff.findCutoff(oldVersions, oldVersions.putBytes - alwaysKeptBytes),
     );
   }
 
@@ -140,22 +140,24 @@ export class RevisionRetention {
   #oldestByBytesLimit(): number {
     const { servesEtcd, compactRevision, oldVersions } = this.#store;
     const { historyBytes, historyMs } = this.#limits;
-    const exemptMs = this.#hasBytesLimit ? Math.min(ETCD_RETENTION_MS, historyMs) : historyMs;
-    const firstExemptRevision =
-      this.#hasBytesLimit && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
-    if (firstExemptRevision <= Math.max(0, compactRevision)) return 0;
+    const alwaysKeptMs = this.#hasBytesLimit
+      ? Math.min(ETCD_MIN_RETENTION_MS, historyMs)
+      : historyMs;
+    const firstAlwaysKeptRevision =
+      this.#hasBytesLimit && !servesEtcd ? Infinity : this.#revisionAtAge(alwaysKeptMs);
+    if (firstAlwaysKeptRevision <= Math.max(0, compactRevision)) return 0;
     const limitBytes = this.#hasBytesLimit ? historyBytes : this.#defaultMarginBytes;
     const cutoffRevision = this.#bytesLimitCutoff.findCutoff(
       oldVersions,
       oldVersions.oldVersionBytes - limitBytes,
     );
-    return Math.min(firstExemptRevision, cutoffRevision + 1);
+    return Math.min(firstAlwaysKeptRevision, cutoffRevision + 1);
   }
 }
 
 function replacedBytesOf(store: OldVersions, version: number): number {
   const older = store.olderOf(version);
-  return older === NONE || store.isDeletion(older) ? 0 : store.bytesOf(older);
+  return older === NO_SLOT || store.isDeletion(older) ? 0 : store.bytesOf(older);
 }
 
 function freedBytesOf(store: OldVersions, version: number): number {
@@ -163,7 +165,7 @@ function freedBytesOf(store: OldVersions, version: number): number {
   // If the key was put again after its deletion, the tombstone is freed with that put instead.
   const isFinalTombstone = store.isDeletion(version) && store.isNewest(version);
   return (
-    (older === NONE ? 0 : store.bytesOf(older)) + (isFinalTombstone ? store.bytesOf(version) : 0)
+    (older === NO_SLOT ? 0 : store.bytesOf(older)) + (isFinalTombstone ? store.bytesOf(version) : 0)
   );
 }
 
@@ -207,9 +209,9 @@ class CutoffFinder {
   findCutoff(store: OldVersions, excessBytes: number): number {
     const { changes } = store;
     const { start } = changes;
-    const last = this.#unfinishedScans.get(store);
-    const continues = last?.start === start && last.bytes < excessBytes;
-    const scan = continues ? last : { start, next: start, bytes: 0 };
+    const previousScan = this.#unfinishedScans.get(store);
+    const canResume = previousScan?.start === start && previousScan.bytes < excessBytes;
+    const scan = canResume ? previousScan : { start, next: start, bytes: 0 };
     this.#unfinishedScans.set(store, scan);
     const end = Math.min(changes.end, scan.next + CHANGES_PER_CALL_MAX);
     for (; scan.bytes < excessBytes && scan.next < end; scan.next++) {

@@ -27,7 +27,7 @@ interface Dependencies extends ServiceDependencies {
  */
 export class UnfitLeaderHandOver {
   readonly #node: Dependencies;
-  readonly #context: RequestContext;
+  readonly #statusRequestContext: RequestContext;
   #timer: Timer | null = null;
   #attempts = 0;
   #isStopped = false;
@@ -39,13 +39,13 @@ export class UnfitLeaderHandOver {
     // callers may not read the status, so ask as the admin. No credentials are needed, because
     // peers trust the principal that a member attaches to a forwarded request.
     const principal = { kind: "admin" } as const;
-    this.#context = {
+    this.#statusRequestContext = {
       caller: { name, address, isEncrypted: true, principal, node: null, via: null },
       sharesEntries: false,
       allowsForwarding: false,
-      onLineage: () => undefined,
+      onHistoryUpdate: () => undefined,
       whenWritable: (_request, build) => build(),
-      hold: () => () => undefined,
+      holdLaterRequests: () => () => undefined,
     };
   }
 
@@ -76,20 +76,25 @@ export class UnfitLeaderHandOver {
   /** The voters take turns, so one that cannot win an election does not block the others. */
   #tryNextVoter(): void {
     const { forwarder, driver } = this.#node;
-    if (!this.#shouldHandOver()) return forwarder.release(this.#context);
+    if (!this.#shouldHandOver()) return forwarder.release(this.#statusRequestContext);
     const { peers, configuration, transferTarget } = driver.view();
     // Wait for the transfer in progress. A second transfer would be refused, and its target would
     // lose its turn.
     if (transferTarget !== null) return;
-    const voters = peers.filter(
+    const activeVoters = peers.filter(
       ({ id, recentlyActive }) => recentlyActive && configuration.voters.includes(id),
     );
-    const target = voters[this.#attempts++ % voters.length]?.id;
+    const target = activeVoters[this.#attempts++ % activeVoters.length]?.id;
     if (target === undefined) return;
-    forwarder.forward(target, { type: "Status", requestId: 0 }, this.#context, (reply) => {
-      const canWrite =
-        "type" in reply && reply.type === "StatusReply" && reply.status.storageState === "ok";
-      if (canWrite && this.#shouldHandOver()) driver.transferLeadership(target, () => undefined);
-    });
+    forwarder.forward(
+      target,
+      { type: "Status", requestId: 0 },
+      this.#statusRequestContext,
+      (reply) => {
+        const canWrite =
+          "type" in reply && reply.type === "StatusReply" && reply.status.storageState === "ok";
+        if (canWrite && this.#shouldHandOver()) driver.transferLeadership(target, () => undefined);
+      },
+    );
   }
 }

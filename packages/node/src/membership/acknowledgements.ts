@@ -34,7 +34,7 @@ export class Acknowledgements {
    * stored on disk before sending is recorded. So a peer that merely crashed and restarted is never
    * mistaken for one that lost data.
    */
-  note(from: NodeId, message: RaftMessage, ownView: LiveView): void {
+  recordMessage(from: NodeId, message: RaftMessage, ownView: LiveView): void {
     const { term } = message;
     if (message.type === "AppendEntriesReply") {
       // Use this node's commit index only if the reply is from the current term. Otherwise that
@@ -59,12 +59,17 @@ export class Acknowledgements {
    * Raises the peer's recorded term and indexes, and returns its record. Returns null, and changes
    * nothing, if `term` is older than the recorded term.
    */
-  #advance(id: NodeId, term: number, index: number, commit: number): Writable<Acknowledged> | null {
+  #advance(
+    id: NodeId,
+    term: number,
+    durableIndex: number,
+    commitIndex: number,
+  ): Writable<Acknowledged> | null {
     const record = this.#getOrCreate(id);
     if (term < record.term) return null;
     if (term > record.term) Object.assign(record, { term, votedFor: null, lastIndex: 0 });
-    record.lastIndex = Math.max(record.lastIndex, index);
-    record.commitIndex = Math.max(record.commitIndex, Math.min(index, commit));
+    record.lastIndex = Math.max(record.lastIndex, durableIndex);
+    record.commitIndex = Math.max(record.commitIndex, Math.min(durableIndex, commitIndex));
     return record;
   }
 
@@ -84,13 +89,15 @@ export class Acknowledgements {
  * same, every acknowledged entry must still be there. If the term is later, only the committed
  * entries must be, because a new leader may have removed the others (Raft §5.3).
  */
-export function describeLoss(before: Acknowledged, now: Standing): string | null {
-  if (now.term < before.term) return `it had reached term ${before.term}, and is in ${now.term}`;
-  const isSameTerm = now.term === before.term;
-  if (isSameTerm && before.votedFor !== null && now.votedFor !== before.votedFor) {
-    return `it no longer has its vote for ${before.votedFor} in term ${before.term}`;
+export function describeLoss(acknowledged: Acknowledged, current: Standing): string | null {
+  if (current.term < acknowledged.term) {
+    return `it had reached term ${acknowledged.term}, and is in ${current.term}`;
   }
-  const requiredIndex = Math.max(before.commitIndex, isSameTerm ? before.lastIndex : 0);
-  if (now.lastIndex >= requiredIndex) return null;
-  return `it had acknowledged entry ${requiredIndex}, and its log ends at ${now.lastIndex}`;
+  const isSameTerm = current.term === acknowledged.term;
+  if (isSameTerm && acknowledged.votedFor !== null && current.votedFor !== acknowledged.votedFor) {
+    return `it no longer has its vote for ${acknowledged.votedFor} in term ${acknowledged.term}`;
+  }
+  const requiredIndex = Math.max(acknowledged.commitIndex, isSameTerm ? acknowledged.lastIndex : 0);
+  if (current.lastIndex >= requiredIndex) return null;
+  return `it had acknowledged entry ${requiredIndex}, and its log ends at ${current.lastIndex}`;
 }

@@ -16,12 +16,12 @@ export type AddressCheckResult =
     };
 
 export interface AddressCheckInput {
-  readonly answer: ProbeResult;
+  readonly probeResult: ProbeResult;
   /**
    * The identity that the member's process reported in its last accepted handshake, used to check
    * that the same server responds at the new address. Null if there was no such handshake.
    */
-  readonly known: PeerBoot | null;
+  readonly knownIdentity: PeerBoot | null;
   readonly force: boolean;
   /**
    * Whether the cluster has an origin: a unique id by which members tell another cluster's data
@@ -38,37 +38,40 @@ export interface AddressCheckInput {
  * receive messages meant for this member.
  */
 export function checkAddress(newAddress: NewAddress, input: AddressCheckInput): AddressCheckResult {
-  const { answer, known, force, hasOrigin } = input;
-  const { id, address, isNewcomer, takenBy } = newAddress;
-  if (answer.kind === "answered") {
-    return isSameServer(answer.hello, known)
-      ? { kind: "fine", steps: takenBy === null ? [] : [formatUpdateHint(takenBy)] }
+  const { probeResult, knownIdentity, force, hasOrigin } = input;
+  const { id, address, isNewMember, currentOwner } = newAddress;
+  if (probeResult.kind === "answered") {
+    return isSameServer(probeResult.hello, knownIdentity)
+      ? { kind: "fine", steps: currentOwner === null ? [] : [formatUpdateHint(currentOwner)] }
       : refuse(
           `${address} responds as ${id}, but does not have ${id}'s data: it belongs to another ` +
             `cluster, or its data was lost or copied; check the address, and what quorate status says about ${id}`,
         );
   }
-  if (answer.kind === "unfit") return refuse(`${address} ${answer.reason}`);
-  if (answer.kind === "otherNode") {
-    return refuse(`${address} ${answer.reason}; use the address that ${id} listens on`);
+  if (probeResult.kind === "unfit") return refuse(`${address} ${probeResult.reason}`);
+  if (probeResult.kind === "otherNode") {
+    return refuse(`${address} ${probeResult.reason}; use the address that ${id} listens on`);
   }
-  if (takenBy !== null) {
+  if (currentOwner !== null) {
     return refuse(
-      `${address} is the address of ${takenBy}; to reassign it, start ${id} there first`,
+      `${address} is the address of ${currentOwner}; to reassign it, start ${id} there first`,
     );
   }
-  if (isNewcomer && (hasOrigin || force)) {
-    return { kind: "fine", steps: [`wait for ${id} to be started: ${address} ${answer.reason}`] };
+  if (isNewMember && (hasOrigin || force)) {
+    return {
+      kind: "fine",
+      steps: [`wait for ${id} to be started: ${address} ${probeResult.reason}`],
+    };
   }
   if (force) {
-    const step = `keep using ${id}'s old address until it responds at the new one: ${address} ${answer.reason}`;
+    const step = `keep using ${id}'s old address until it responds at the new one: ${address} ${probeResult.reason}`;
     return { kind: "fine", steps: [step] };
   }
-  const remedy = isNewcomer
+  const remedy = isNewMember
     ? `while a member is down or runs an older release, the cluster cannot detect another ` +
       `cluster's data: start ${id} there first, with --join, or force the change`
     : `start ${id} there first, or force the change if it will move there later`;
-  const message = `${address} ${answer.reason}; ${remedy}`;
+  const message = `${address} ${probeResult.reason}; ${remedy}`;
   return { kind: "refused", code: "quorumAtRisk", message };
 }
 

@@ -13,7 +13,7 @@ const RECHECK_INTERVAL_MS = 10_000;
  * The configured address must keep failing for this long before it is replaced. A probe can fail
  * instantly, as on a failed name lookup, so one failure is not enough.
  */
-const FAILING_MIN_MS = 1000;
+const MIN_FAILURE_DURATION_MS = 1000;
 
 interface Dependencies extends Replica {
   readonly roster: Roster;
@@ -22,7 +22,7 @@ interface Dependencies extends Replica {
 }
 
 /** A member whose advertised address is not the one in the configuration. */
-interface Mismatch {
+interface AddressMismatch {
   readonly bootId: string;
   /**
    * Since when the member has responded only at its advertised address. Null if that has not been
@@ -34,7 +34,7 @@ interface Mismatch {
    * Whether probes have confirmed the move, but the update was refused because of a concurrent
    * membership change. The retry then skips the probes.
    */
-  isConfirmed?: boolean;
+  isMoveConfirmed?: boolean;
 }
 
 /**
@@ -44,7 +44,7 @@ interface Mismatch {
  */
 export class AddressUpdater {
   readonly #node: Dependencies;
-  readonly #mismatches = new Map<NodeId, Mismatch>();
+  readonly #mismatches = new Map<NodeId, AddressMismatch>();
   #nextPollMs = 0;
   #configurationIndex = 0;
 
@@ -64,7 +64,7 @@ export class AddressUpdater {
     const nowMs = this.#node.clock.nowMs();
     if (nowMs < this.#nextPollMs) return;
     this.#nextPollMs = nowMs + POLL_INTERVAL_MS;
-    for (const id of allMembers(view.configuration)) this.#poll(id, view, nowMs);
+    for (const id of allMembers(view.configuration)) this.#checkMemberIfDue(id, view, nowMs);
   }
 
   /**
@@ -84,10 +84,10 @@ export class AddressUpdater {
     }
   }
 
-  #poll(id: NodeId, view: RaftView, nowMs: number): void {
+  #checkMemberIfDue(id: NodeId, view: RaftView, nowMs: number): void {
     const { bootId = "", advertiseAddress = null } = this.#advertisementOf(id) ?? {};
-    const current = this.#node.roster.addressOf(id, view);
-    if (advertiseAddress === null || advertiseAddress === current) return;
+    const configuredAddress = this.#node.roster.addressOf(id, view);
+    if (advertiseAddress === null || advertiseAddress === configuredAddress) return;
     let mismatch = this.#mismatches.get(id);
     if (mismatch?.bootId !== bootId) {
       mismatch = { bootId, failingSinceMs: null, nextCheckMs: nowMs };
@@ -95,11 +95,17 @@ export class AddressUpdater {
     }
     if (nowMs < mismatch.nextCheckMs) return;
     mismatch.nextCheckMs = Infinity;
-    if (mismatch.isConfirmed === true) this.#propose(id, advertiseAddress, mismatch);
-    else void this.#check(id, advertiseAddress, view, mismatch);
+    if (mismatch.isMoveConfirmed === true) {
+      this.#proposeAddressUpdate(id, advertiseAddress, mismatch);
+    } else void this.#probeAndUpdateIfMoved(id, advertiseAddress, view, mismatch);
   }
 
-  async #check(id: NodeId, address: string, view: RaftView, mismatch: Mismatch): Promise<void> {
+  async #probeAndUpdateIfMoved(
+    id: NodeId,
+    address: string,
+    view: RaftView,
+    mismatch: AddressMismatch,
+  ): Promise<void> {
     const { clock } = this.#node;
     const startMs = clock.nowMs();
     const hasMoved = await this.#respondsOnlyAt(id, address, this.#node.roster.addressOf(id, view));
@@ -111,8 +117,8 @@ export class AddressUpdater {
     }
     mismatch.failingSinceMs ??= startMs;
     const nowMs = clock.nowMs();
-    if (nowMs - mismatch.failingSinceMs < FAILING_MIN_MS) mismatch.nextCheckMs = nowMs;
-    else this.#propose(id, address, mismatch);
+    if (nowMs - mismatch.failingSinceMs < MIN_FAILURE_DURATION_MS) mismatch.nextCheckMs = nowMs;
+    else this.#proposeAddressUpdate(id, address, mismatch);
   }
 
   /**
@@ -121,16 +127,25 @@ export class AddressUpdater {
    * Both addresses are probed at the same time, so that a member that pauses does not look as if it
    * had moved.
    */
-  async #respondsOnlyAt(id: NodeId, advertised: string, current: string | null): Promise<boolean> {
+  async #respondsOnlyAt(
+    id: NodeId,
+    advertised: string,
+    configuredAddress: string | null,
+  ): Promise<boolean> {
     const { probe, transport } = this.#node;
-    if (current !== null && transport.contact(id).address === current) return false;
-    const answers = async (address: string | null): Promise<boolean> =>
-      address !== null && (await probe.ask(id, address)).kind === "answered";
-    const [atAdvertised, atCurrent] = await Promise.all([answers(advertised), answers(current)]);
-    return atAdvertised && !atCurrent;
+    if (configuredAddress !== null && transport.contact(id).address === configuredAddress) {
+      return false;
+    }
+    const respondsAt = async (address: string | null): Promise<boolean> =>
+      address !== null && (await probe.probe(id, address)).kind === "answered";
+    const [respondsAtAdvertised, respondsAtConfigured] = await Promise.all([
+      respondsAt(advertised),
+      respondsAt(configuredAddress),
+    ]);
+    return respondsAtAdvertised && !respondsAtConfigured;
   }
 
-  #propose(id: NodeId, address: string, mismatch: Mismatch): void {
+  #proposeAddressUpdate(id: NodeId, address: string, mismatch: AddressMismatch): void {
     const { membership, clock } = this.#node;
     const request: ChangeMembersRequest = {
       type: "ChangeMembers",
@@ -142,9 +157,9 @@ export class AddressUpdater {
     };
     membership.change(request, (outcome) => {
       const code = outcome.kind === "refused" ? outcome.code : null;
-      mismatch.isConfirmed = code === "conflict" || code === "changeInProgress";
-      const isUnusable = code === "invalid" || code === "quorumAtRisk";
-      mismatch.nextCheckMs = clock.nowMs() + (isUnusable ? RECHECK_INTERVAL_MS : 0);
+      mismatch.isMoveConfirmed = code === "conflict" || code === "changeInProgress";
+      const shouldDelayRetry = code === "invalid" || code === "quorumAtRisk";
+      mismatch.nextCheckMs = clock.nowMs() + (shouldDelayRetry ? RECHECK_INTERVAL_MS : 0);
     });
   }
 

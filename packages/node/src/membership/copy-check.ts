@@ -1,5 +1,5 @@
 import type { Acknowledged, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate/wire";
-import { copyRefusal, describeCopy } from "../transport/copy-refusal.ts";
+import { staleDataRefusal, describeLostOrCopiedData } from "../transport/copy-refusal.ts";
 import type { Admission } from "../transport/peer-admission.ts";
 import { Acknowledgements, describeLoss } from "./acknowledgements.ts";
 import { readRefusedCopy, writeRefusedCopy } from "./copy-records.ts";
@@ -50,7 +50,7 @@ export class CopyCheck {
   }
 
   onMessage(from: NodeId, message: RaftMessage): void {
-    this.#acknowledgements.note(from, message, this.#node.driver.live);
+    this.#acknowledgements.recordMessage(from, message, this.#node.driver.live);
     if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) {
       this.#persistPeerIdentity(from);
     }
@@ -66,17 +66,20 @@ export class CopyCheck {
     for (;;) {
       if (this.#admission.lastBootOf(from)?.bootId === bootId) return null;
       const evidence = this.#findCopyEvidence(hello);
-      if (evidence !== null) return this.#refuse(hello, evidence);
-      const duplicate = transport
+      if (evidence !== null) return this.#recordAndRefuse(hello, evidence);
+      const otherProcess = transport
         .inboundOf(from)
         .find(({ remoteHello }) => remoteHello.bootId !== bootId);
-      if (duplicate === undefined) break;
+      if (otherProcess === undefined) break;
       // Check that the other process is alive, because its connection stays open for a while after
       // a power cut.
-      if (!(await duplicate.confirmAlive())) continue;
-      const { bootId: duplicateBootId, advertiseAddress } = duplicate.remoteHello;
-      if (this.#admission.lastBootOf(from)?.bootId === duplicateBootId) {
-        return this.#refuse(hello, `another ${from} is running at ${advertiseAddress ?? "?"}`);
+      if (!(await otherProcess.confirmAlive())) continue;
+      const { bootId: otherBootId, advertiseAddress } = otherProcess.remoteHello;
+      if (this.#admission.lastBootOf(from)?.bootId === otherBootId) {
+        return this.#recordAndRefuse(
+          hello,
+          `another ${from} is running at ${advertiseAddress ?? "?"}`,
+        );
       }
       // Wait and retry: the other process is on probation too, and may yet be refused by another
       // member.
@@ -113,20 +116,20 @@ export class CopyCheck {
     return refusedCopy?.bootId === bootId ? "it was started while the original was running" : null;
   }
 
-  #refuse({ from, bootId }: Hello, evidence: string): HelloRefused {
+  #recordAndRefuse({ from, bootId }: Hello, evidence: string): HelloRefused {
     if (readRefusedCopy(this.#node.directory, from)?.bootId !== bootId) {
-      const recorded = this.#admission.lastBootOf(from);
-      const isOriginalOldRelease = this.#node.transport
+      const recordedBoot = this.#admission.lastBootOf(from);
+      const originalRunsOldRelease = this.#node.transport
         .inboundOf(from)
         .some(
           ({ remoteHello: { bootId: id, standing } }) =>
-            id === recorded?.bootId && standing === undefined,
+            id === recordedBoot?.bootId && standing === undefined,
         );
-      const bootNumber = isOriginalOldRelease ? 0 : (recorded?.bootNumber ?? 0);
+      const bootNumber = originalRunsOldRelease ? 0 : (recordedBoot?.bootNumber ?? 0);
       const acknowledged = this.acknowledgedBy(from);
       writeRefusedCopy(this.#node.directory, from, { bootId, bootNumber, acknowledged });
     }
-    return copyRefusal(from, describeCopy(from, evidence));
+    return staleDataRefusal(from, describeLostOrCopiedData(from, evidence));
   }
 
   #persistPeerIdentity(id: NodeId): void {
@@ -138,6 +141,6 @@ export class CopyCheck {
     } = transport.inboundOf(id)[0]?.remoteHello ?? {};
     if (incarnation === null || bootNumber === null) return;
     if (bootNumber <= (this.#admission.lastBootOf(id)?.bootNumber ?? 0)) return;
-    void this.#admission.remember(id, { incarnation, bootNumber, bootId });
+    void this.#admission.saveBoot(id, { incarnation, bootNumber, bootId });
   }
 }

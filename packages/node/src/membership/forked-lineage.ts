@@ -1,6 +1,6 @@
 import type { Epoch, Hello, HelloRefused } from "@quorate/wire";
 import { pacedMs } from "@quorate/wire";
-import { describeCopy } from "../transport/copy-refusal.ts";
+import { describeLostOrCopiedData } from "../transport/copy-refusal.ts";
 import type { Participation } from "./participation.ts";
 import type { Replica } from "./replica.ts";
 
@@ -16,7 +16,7 @@ const QUORUM_RETRY_MS = 100;
  * an epoch by committing a random id. Epochs are numbered consecutively, so two nodes with
  * different ids for the same number have diverged.
  */
-export interface AppliedRevisions {
+export interface AppliedHistory {
   readonly epochs: readonly Epoch[];
   readonly revision: number;
 }
@@ -47,17 +47,17 @@ export class ForkCheck {
    */
   check(peer: Hello): HelloRefused | null {
     const { identity, store, driver } = this.#node;
-    const revision = findForkRevision(store, peer);
+    const forkRevision = findForkRevision(store, peer);
     // A peer with a different `origin` belongs to another cluster, or to this one from before or
     // after a restore. Leave it to `Admission`, which refuses it with a more accurate reason.
-    if (revision === null || peer.origin !== driver.view().origin?.id) return null;
-    const fork = `${peer.from} continues differently after revision ${revision}`;
-    this.#stopIfSuperseded(peer, `${fork}, and this node has reached ${store.revision}`);
+    if (forkRevision === null || peer.origin !== driver.view().origin?.id) return null;
+    const forkDescription = `${peer.from} continues differently after revision ${forkRevision}`;
+    this.#stopIfSuperseded(peer, `${forkDescription}, and this node has reached ${store.revision}`);
     const names = [identity.nodeId, peer.from].sort().join(" and ");
     return {
       type: "HelloRefused",
       code: "wrongNode",
-      message: `${names} have committed different changes after revision ${revision}`,
+      message: `${names} have committed different changes after revision ${forkRevision}`,
       remedy:
         "stop the one that runs on a copy of its data directory; " +
         "if neither does, replace the one that has no quorum, and keep its directory",
@@ -70,9 +70,9 @@ export class ForkCheck {
    */
   #stopIfSuperseded({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { identity, driver, participation } = this.#node;
-    const own = driver.view();
-    const peerConfigAheadBy = (configurationIndex ?? 0) - own.configurationIndex;
-    const { voters, votersOutgoing } = own.configuration;
+    const ownView = driver.view();
+    const peerConfigAheadBy = (configurationIndex ?? 0) - ownView.configurationIndex;
+    const { voters, votersOutgoing } = ownView.configuration;
     // This node believes that it is the only voter, but the peer has a newer configuration. So this
     // node's disk was reverted to before the cluster grew. A quorum check would always pass for a
     // sole voter, so the node withdraws from Raft without one.
@@ -80,7 +80,7 @@ export class ForkCheck {
       peerConfigAheadBy > 0 &&
       [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)
     ) {
-      participation.exclude(describeCopy(identity.nodeId, evidence));
+      participation.excludeSelf(describeLostOrCopiedData(identity.nodeId, evidence));
     } else if (hasLeader === true && peerConfigAheadBy >= 0 && !this.#isConfirmingQuorum) {
       this.#isConfirmingQuorum = true;
       confirmQuorum(this.#node, (hasQuorum) => {
@@ -100,28 +100,28 @@ export class ForkCheck {
  * - Both sides have used the same term number for different entries.
  */
 export function findForkRevision(
-  own: AppliedRevisions,
+  own: AppliedHistory,
   { epochs = [], revision = 0 }: Hello,
 ): number | null {
   const ownLast = own.epochs.at(-1);
   const peerLast = epochs.at(-1);
   if (ownLast === undefined || peerLast === undefined) return null;
   const conflicts = ({ number, id }: Epoch): boolean => {
-    const ownEpoch = firstEpochFrom(own.epochs, number);
+    const ownEpoch = firstEpochAtOrAfter(own.epochs, number);
     return ownEpoch?.number === number && ownEpoch.id !== id;
   };
   const isOwnBehind = ownLast.number < peerLast.number;
-  const peerEpochToCompare = isOwnBehind ? firstEpochFrom(epochs, ownLast.number) : peerLast;
+  const peerEpochToCompare = isOwnBehind ? firstEpochAtOrAfter(epochs, ownLast.number) : peerLast;
   if (peerEpochToCompare !== undefined && conflicts(peerEpochToCompare)) {
     const firstConflict = epochs.find(conflicts) ?? peerEpochToCompare;
     return Math.min(
       firstConflict.revision,
-      firstEpochFrom(own.epochs, firstConflict.number)?.revision ?? Infinity,
+      firstEpochAtOrAfter(own.epochs, firstConflict.number)?.revision ?? Infinity,
     );
   }
   const firstUnsharedEpoch = isOwnBehind
-    ? firstEpochFrom(epochs, ownLast.number + 1)
-    : firstEpochFrom(own.epochs, peerLast.number + 1);
+    ? firstEpochAtOrAfter(epochs, ownLast.number + 1)
+    : firstEpochAtOrAfter(own.epochs, peerLast.number + 1);
   const laggingNodeRevision = isOwnBehind ? own.revision : revision;
   return firstUnsharedEpoch !== undefined && firstUnsharedEpoch.revision < laggingNodeRevision
     ? firstUnsharedEpoch.revision
@@ -129,7 +129,7 @@ export function findForkRevision(
 }
 
 /** The first epoch with at least this number. Epochs are numbered consecutively. */
-function firstEpochFrom(epochs: readonly Epoch[], number: number): Epoch | undefined {
+function firstEpochAtOrAfter(epochs: readonly Epoch[], number: number): Epoch | undefined {
   return epochs[Math.max(0, number - (epochs[0]?.number ?? 0))];
 }
 

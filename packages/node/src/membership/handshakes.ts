@@ -3,13 +3,13 @@ import { encodeFrame, HISTORY_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { allMembers } from "../raft/index.ts";
 import { BootstrapPeers } from "../transport/bootstrap-peers.ts";
-import { excludesDialer } from "../transport/copy-refusal.ts";
+import { isRefusedAsCopy } from "../transport/copy-refusal.ts";
 import { Admission } from "../transport/peer-admission.ts";
 import type { Replacement } from "../transport/succession.ts";
 import { isRetired, retiredEvent } from "../reports/member-events.ts";
 import { CopyCheck } from "./copy-check.ts";
 import { ForkCheck } from "./forked-lineage.ts";
-import { trimToFit, createHello, knownMembersOf } from "./node-hello.ts";
+import { dropEpochsToFit, createHello, knownMembersOf } from "./node-hello.ts";
 import type { Participation } from "./participation.ts";
 import type { Replica } from "./replica.ts";
 import type { Roster } from "./roster.ts";
@@ -35,22 +35,22 @@ interface HandshakeCallbacks {
    * Called once, asynchronously, if a peer shows that a recovered or restored cluster has
    * superseded this node's cluster.
    */
-  readonly onReplaced: (replacement: Replacement) => void;
+  readonly onSuperseded: (replacement: Replacement) => void;
   /**
    * Called if this node is on the losing side of a fork: a peer's committed history lacks changes
    * that this node has applied, and the peer's side has a leader.
    */
-  readonly onContradicted: (evidence: string) => void;
+  readonly onLosingFork: (evidence: string) => void;
 }
 
 interface Dependencies extends Replica {
   readonly roster: Roster;
-  readonly guard: UpgradeGuard;
+  readonly upgradeGuard: UpgradeGuard;
   /**
    * Keeps the data format at its current version until an operator finishes the upgrade. Members
    * pass this on in their hellos.
    */
-  readonly hold: UpgradeHold;
+  readonly upgradeHold: UpgradeHold;
   /**
    * Decides whether this node may exchange Raft messages. Its `standing` is the node's term, vote
    * and log position. Its `exclusion` is set if the node is barred for running on a stale copy of a
@@ -66,7 +66,7 @@ interface Dependencies extends Replica {
 export class Handshakes {
   readonly #callbacks: HandshakeCallbacks;
   readonly #node: Dependencies;
-  readonly #copyCheck: CopyCheck;
+  readonly #directoryCopyCheck: CopyCheck;
   readonly #forkCheck: ForkCheck;
   /**
    * The hello with which each peer was last admitted. `hasLeader` is cleared, because it may become
@@ -75,7 +75,7 @@ export class Handshakes {
   readonly #admittedHellos = new Map<NodeId, Hello>();
   readonly #admission: Admission;
   readonly #bootstrapPeers: BootstrapPeers;
-  readonly #events: RefusalEvents;
+  readonly #refusalEvents: RefusalEvents;
   /**
    * Each member's etcd API URL. Kept while a peer is down, because etcd's clients replace their
    * endpoints with this list.
@@ -99,7 +99,7 @@ export class Handshakes {
     const { clusterId, nodeId, incarnation } = identity;
     this.#node = node;
     this.#callbacks = callbacks;
-    this.#events = new RefusalEvents(node.telemetry);
+    this.#refusalEvents = new RefusalEvents(node.telemetry);
     this.#etcdUrls.set(nodeId, node.etcdUrl);
     this.#bootstrapPeers = new BootstrapPeers({ id: nodeId, incarnation }, () => {
       clock.soon(() => transport.greetAgain());
@@ -107,21 +107,21 @@ export class Handshakes {
     this.#admission = new Admission({
       clusterId,
       nodeId,
-      members: () => ({ ...knownMembersOf(driver.view()), level: node.guard.level }),
+      members: () => ({ ...knownMembersOf(driver.view()), level: node.upgradeGuard.level }),
       bootstrapPeers: () => this.#peersIfBootstrapping(),
       addressOf: (id) => node.roster.addressOf(id),
       storedBootOf: (id) => directory.peerIdentity(id),
       rememberPeer: (id, start) => new Promise((done) => directory.rememberPeer(id, start, done)),
-      checkRestart: (hello) => this.#copyCheck.check(hello),
+      checkRestart: (hello) => this.#directoryCopyCheck.check(hello),
     });
-    this.#copyCheck = new CopyCheck(node, this.#admission);
-    this.#forkCheck = new ForkCheck(node, callbacks.onContradicted);
+    this.#directoryCopyCheck = new CopyCheck(node, this.#admission);
+    this.#forkCheck = new ForkCheck(node, callbacks.onLosingFork);
   }
 
   /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
     const { etcdUrl } = this.#node;
-    const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expectedIncarnation(to);
+    const acquaintances = this.#peersIfBootstrapping()?.knownNodes ?? this.#expectedIncarnation(to);
     const { joinedOriginId } = this.#admission;
     const hello = createHello(
       this.#node,
@@ -135,10 +135,10 @@ export class Handshakes {
     // the cluster. But they must not admit it. So it omits `incarnation`, the id of its data
     // directory. Peers of every release refuse such a hello.
     if (exclusion !== null) return { ...hello, incarnation: null };
-    return trimToFit({
+    return dropEpochsToFit({
       ...hello,
       standing,
-      ...this.#lineageFields(),
+      ...this.#forkDetectionFields(),
       ...this.#upgradeHoldFields(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
     });
@@ -162,7 +162,7 @@ export class Handshakes {
     // nothing about a peer whose history has diverged.
     const forkRefusal = isPeer ? this.#forkCheck.check(hello) : null;
     if (forkRefusal !== null) {
-      this.#events.refusesInbound(hello.from, forkRefusal, true);
+      this.#refusalEvents.refusesInbound(hello.from, forkRefusal, true);
       return forkRefusal;
     }
     const refusal = await this.#admission.check(hello);
@@ -171,11 +171,11 @@ export class Handshakes {
       if (!isPeer) return wantsLineage(hello) ? this.#withLineage(ownHello) : ownHello;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       this.#admittedHellos.set(hello.from, { ...hello, hasLeader: false });
-      this.#node.hold.record(hello);
-      const acknowledged = this.#copyCheck.acknowledgedBy(hello.from);
-      return trimToFit({
+      this.#node.upgradeHold.persistRequestedHold(hello);
+      const acknowledged = this.#directoryCopyCheck.acknowledgedBy(hello.from);
+      return dropEpochsToFit({
         ...ownHello,
-        ...this.#lineageFields(),
+        ...this.#forkDetectionFields(),
         ...this.#upgradeHoldFields(),
         acknowledged,
       });
@@ -187,7 +187,7 @@ export class Handshakes {
    * Call when the origin or the epochs have changed. Sends them to the clients that use them to
    * detect a changed history.
    */
-  updateClients(connections: Iterable<Connection>): void {
+  sendHistoryUpdate(connections: Iterable<Connection>): void {
     const { origin = null, replaces } = this.hello(null, false);
     const frame = encodeFrame({
       type: "HistoryUpdate",
@@ -207,21 +207,21 @@ export class Handshakes {
     this.#checkSuperseded(hello.from, hello);
     const refusal = this.#forkCheck.check(hello) ?? this.#admission.checkOutbound(hello);
     if (refusal !== null) return refusal;
-    this.#node.hold.record(hello);
-    this.#node.participation.checkReply(hello);
+    this.#node.upgradeHold.persistRequestedHold(hello);
+    this.#node.participation.excludeSelfIfDataLost(hello);
     return this.#node.participation.exclusion;
   }
 
   /** `byPeer` is true if `peer` refused this node, and false if this node refused `peer`. */
-  refused(peer: NodeId, refusal: HelloRefused, byPeer: boolean): void {
-    if (excludesDialer(refusal)) this.#node.participation.exclude(refusal.message);
+  onRefusal(peer: NodeId, refusal: HelloRefused, byPeer: boolean): void {
+    if (isRefusedAsCopy(refusal)) this.#node.participation.excludeSelf(refusal.message);
     else if (!byPeer) {
-      this.#events.refusesOutbound(peer, refusal);
+      this.#refusalEvents.refusesOutbound(peer, refusal);
       return;
     }
     const exclusion =
       refusal.code === "wrongIncarnation" ? this.#node.participation.exclusion : null;
-    this.#events.refusedBy(peer, exclusion ?? refusal);
+    this.#refusalEvents.refusedBy(peer, exclusion ?? refusal);
     this.#checkSuperseded(peer, refusal);
     if (refusal.code !== "retired" || this.isRetired) return;
     this.#isReportedRetired = true;
@@ -229,8 +229,8 @@ export class Handshakes {
   }
 
   /** Whether the core may receive a message. */
-  admits(from: NodeId, message: RaftMessage): boolean {
-    if (!this.#node.participation.isAllowed) return false;
+  admitsMessage(from: NodeId, message: RaftMessage): boolean {
+    if (!this.#node.participation.mayExchangeMessages) return false;
     // Check again: if this node lagged at the handshake, the entries that it has applied since may
     // reveal a fork.
     const hello = this.#admittedHellos.get(from);
@@ -239,7 +239,7 @@ export class Handshakes {
       this.#node.transport.recheck((peer) => (peer.from === from ? forkRefusal : null));
       return false;
     }
-    this.#copyCheck.onMessage(from, message);
+    this.#directoryCopyCheck.onMessage(from, message);
     return true;
   }
 
@@ -247,7 +247,7 @@ export class Handshakes {
    * Call before the core receives a message. A node with an empty log adopts the lineage of the
    * first peer that sends it entries. That choice is persisted before the entries are.
    */
-  received(from: NodeId, { type }: RaftMessage): void {
+  adoptLineageIfNew(from: NodeId, { type }: RaftMessage): void {
     if (!this.#mayAdoptLineage || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
     this.#mayAdoptLineage =
       this.#admission.joinedOriginId === null && this.#node.driver.view().lastLogIndex === 0;
@@ -264,7 +264,7 @@ export class Handshakes {
    * peers that would now be refused.
    */
   recheckPeers(): void {
-    this.#node.transport.recheck((hello) => this.#admission.checkAgain(hello));
+    this.#node.transport.recheck((hello) => this.#admission.recheckLineage(hello));
   }
 
   /** Whether the node was removed from its cluster, as far as it knows. */
@@ -274,7 +274,7 @@ export class Handshakes {
   }
 
   #refuse(hello: Hello, refusal: HelloRefused, isPeer: boolean): HelloRefused {
-    if (hello.role === "peer") this.#events.refusesInbound(hello.from, refusal);
+    if (hello.role === "peer") this.#refusalEvents.refusesInbound(hello.from, refusal);
     if (refusal.code === "otherHistory") {
       // Also close connections that were made to the refused server before its lineage was known.
       // The real member of that name has another incarnation, and stays connected.
@@ -290,27 +290,27 @@ export class Handshakes {
   }
 
   /** The fields that a peer needs to detect a fork, and to tell which side is still making progress. */
-  #lineageFields(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
+  #forkDetectionFields(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
     const { store, driver } = this.#node;
     const { epochs, revision } = store;
     return { epochs, revision, ...(driver.view().leaderId === null ? {} : { hasLeader: true }) };
   }
 
   #upgradeHoldFields(): Pick<Hello, "heldLevel"> {
-    const { heldLevel } = this.#node.hold;
+    const { heldLevel } = this.#node.upgradeHold;
     return heldLevel === 0 ? {} : { heldLevel };
   }
 
   /**
-   * Calls `onReplaced` if the peer `witness` says that its cluster has superseded this node's
+   * Calls `onSuperseded` if the peer `reportingPeer` says that its cluster has superseded this node's
    * origin.
    */
-  #checkSuperseded(witness: NodeId, { replaces }: Hello | HelloRefused): void {
+  #checkSuperseded(reportingPeer: NodeId, { replaces }: Hello | HelloRefused): void {
     if (replaces === undefined || this.#isClusterSuperseded) return;
     const { origin } = this.#admission.lineage;
     if (origin === null || !replaces.includes(origin)) return;
     this.#isClusterSuperseded = true;
-    this.#node.clock.soon(() => this.#callbacks.onReplaced({ origin, witness }));
+    this.#node.clock.soon(() => this.#callbacks.onSuperseded({ origin, witness: reportingPeer }));
   }
 
   /**
@@ -320,8 +320,10 @@ export class Handshakes {
    * would record this node as a member, and later refuse the new cluster's node of the same name.
    */
   #expectedIncarnation(peer: NodeId | null): readonly Founder[] | null {
-    const start = peer === null ? null : this.#node.directory.peerIdentity(peer);
-    return peer === null || start === null ? null : [{ id: peer, incarnation: start.incarnation }];
+    const storedIdentity = peer === null ? null : this.#node.directory.peerIdentity(peer);
+    return peer === null || storedIdentity === null
+      ? null
+      : [{ id: peer, incarnation: storedIdentity.incarnation }];
   }
 
   /**
@@ -335,7 +337,7 @@ export class Handshakes {
       (id) => this.#expectedIncarnation(id) ?? [],
     );
     const peersMax = epochs.length < OMIT_PEERS_AT_EPOCH_COUNT ? PEERS_FOR_CLIENTS_MAX : 0;
-    return trimToFit({
+    return dropEpochsToFit({
       ...ownHello,
       epochs,
       acquaintances: ownHello.acquaintances ?? knownIncarnations.slice(0, peersMax),

@@ -56,14 +56,14 @@ export class JoinHandler {
         members.map((id) => [id, previousSinceMs?.get(id) ?? nowMs]),
       );
     }
-    if (after.configuration.learners.length > 0) this.#sweepWhenDue();
+    if (after.configuration.learners.length > 0) this.#sweepAbandonedLearnersIfDue();
   }
 
-  #sweepWhenDue(): void {
+  #sweepAbandonedLearnersIfDue(): void {
     const { config, clock } = this.#node;
     if (config.autoReplaceMs === 0 || clock.nowMs() < this.#nextSweepMs) return;
     this.#nextSweepMs = clock.nowMs() + SWEEP_INTERVAL_MS;
-    clock.soon(() => this.#removeAbandoned());
+    clock.soon(() => this.#removeAbandonedLearner());
   }
 
   /**
@@ -71,7 +71,7 @@ export class JoinHandler {
    * is left behind when a member's volume is mounted late: the node first joins as an empty
    * replacement, and then returns as the original member.
    */
-  #removeAbandoned(): void {
+  #removeAbandonedLearner(): void {
     const { configuration } = this.#node.driver.view();
     // Whether the original `member` is back, so that `learner` is no longer needed. That is enough
     // to remove a provisional learner, which no operator has confirmed. Any other learner must also
@@ -97,7 +97,7 @@ export class JoinHandler {
     const { id, address, requestId } = request;
     let step = this.#nextStep(request);
     if (isChange(step) && !allMembers(driver.view().configuration).includes(id)) {
-      const answer = await probe.ask(id, address);
+      const answer = await probe.probe(id, address);
       step =
         answer.kind === "answered"
           ? this.#nextStep(request)
@@ -128,18 +128,18 @@ export class JoinHandler {
   }
 
   /**
-   * Returns why `id` may not become a voter automatically, or null if it may. `command` is the
-   * `quorate member` subcommand that the message suggests to the operator.
+   * Returns why `id` may not become a voter automatically, or null if it may. `operatorCommand` is
+   * the `quorate member` subcommand that the message suggests to the operator.
    */
-  #checkAutoPromotion(id: NodeId, command: string): Blocker | null {
-    const risk = checkPromotionRisk(id, this.#node.driver.view().configuration, (one) =>
-      this.#isSilent(one),
+  #checkAutoPromotion(id: NodeId, operatorCommand: string): Blocker | null {
+    const risk = checkPromotionRisk(id, this.#node.driver.view().configuration, (memberId) =>
+      this.#isSilent(memberId),
     );
     if (risk === null) return null;
     return {
       forOperator:
         `an operator must confirm it, because a volume that returns could cost the quorum (${risk}). ` +
-        `If the volume of ${nameOfMember(id)} is not mounted, mount it. If it is lost: quorate member ${command}`,
+        `If the volume of ${nameOfMember(id)} is not mounted, mount it. If it is lost: quorate member ${operatorCommand}`,
     };
   }
 
@@ -155,14 +155,14 @@ export class JoinHandler {
         forOperator: `automatic replacement is off; if ${id} has lost its data: quorate member replace ${id} ${withId} ${address}`,
       };
     }
-    const responsive = sameNameIds.find((one) => !this.#isSilent(one));
-    if (responsive !== undefined) return this.#describeReplacementWait(responsive);
+    const responsiveId = sameNameIds.find((memberId) => !this.#isSilent(memberId));
+    if (responsiveId !== undefined) return this.#describeReplacementWait(responsiveId);
     // If the node's disk was wiped again while it was replacing the old member, the learner from
     // that earlier attempt is still in the configuration. Remove it first.
-    const leftover = otherSameNameIds.find((one) =>
-      driver.view().configuration.learners.includes(one),
+    const leftoverLearnerId = otherSameNameIds.find((memberId) =>
+      driver.view().configuration.learners.includes(memberId),
     );
-    if (leftover !== undefined) return { kind: "remove", id: leftover };
+    if (leftoverLearnerId !== undefined) return { kind: "remove", id: leftoverLearnerId };
     const replace = { kind: "replace", id, withId, address } as const;
     return this.#checkReplacement(replace) ?? replace;
   }
@@ -194,15 +194,17 @@ export class JoinHandler {
   #hasRecentContact(id: NodeId): boolean {
     const { identity, transport } = this.#node;
     const agoMs = transport.contact(id).lastContactMs;
-    const recentMs = pacedMs(SWEEP_INTERVAL_MS, this.#node.config.slow);
-    return id === identity.nodeId || (agoMs !== null && agoMs < recentMs && !this.#isSilent(id));
+    const maxContactAgeMs = pacedMs(SWEEP_INTERVAL_MS, this.#node.config.slow);
+    return (
+      id === identity.nodeId || (agoMs !== null && agoMs < maxContactAgeMs && !this.#isSilent(id))
+    );
   }
 
   #describeReplacementWait(id: NodeId): string {
-    const limit = Math.ceil(this.#node.config.autoReplaceMs / 1000);
-    const silent = Math.floor(this.#silentMs(id) / 1000);
+    const limitSeconds = Math.ceil(this.#node.config.autoReplaceMs / 1000);
+    const silentSeconds = Math.floor(this.#silentMs(id) / 1000);
     return (
-      `it replaces the member ${id} once that has been silent for ${limit} s (so far ${silent} s). ` +
+      `it replaces the member ${id} once that has been silent for ${limitSeconds} s (so far ${silentSeconds} s). ` +
       `If ${id} is running, give this node another name`
     );
   }
@@ -247,11 +249,11 @@ export class JoinHandler {
       staysLearner: predecessor !== undefined && isPermanentLearner(predecessor, configuration),
       obstacle: text.slice(0, TEXT_MAX_UNITS),
     });
-    const inProgress = blocker === "" ? "a membership change is in progress" : blocker;
-    if (configurationIndex > commitIndex) return status("waiting", inProgress);
+    const waitReason = blocker === "" ? "a membership change is in progress" : blocker;
+    if (configurationIndex > commitIndex) return status("waiting", waitReason);
     if (retired.includes(id)) return status("retired");
     if (voters.includes(id)) return status("done", "");
-    if (!learners.includes(id)) return status("waiting", inProgress);
+    if (!learners.includes(id)) return status("waiting", waitReason);
     return status(staysLearner && predecessor === undefined ? "done" : "admitted");
   }
 }

@@ -4,7 +4,7 @@ import { parseAddress } from "@quorate/wire/net";
 import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
 
 /** How a requested change is carried out, given the current configuration. */
-export interface MemberPlan {
+export interface MemberChangePlan {
   /**
    * The configuration that the leader proposes first. Its `staging` lists the learners that are
    * promoted automatically once they have caught up.
@@ -39,9 +39,9 @@ export interface NewAddress {
    * Whether the member is being added. A new member need not be running yet when its address is
    * probed.
    */
-  readonly isNewcomer: boolean;
+  readonly isNewMember: boolean;
   /** The member that currently has this address, or null. */
-  readonly takenBy: NodeId | null;
+  readonly currentOwner: NodeId | null;
 }
 
 export type Addresses = ReadonlyMap<NodeId, string>;
@@ -53,10 +53,10 @@ export type Addresses = ReadonlyMap<NodeId, string>;
 export function planChange(
   view: RaftView,
   change: MembersChange,
-  options: { readonly known: Addresses; readonly force: boolean },
-): MemberPlan | string {
+  options: { readonly knownAddresses: Addresses; readonly force: boolean },
+): MemberChangePlan | string {
   const { configuration } = view;
-  const { known: knownAddresses, force } = options;
+  const { knownAddresses, force } = options;
   if ("address" in change) {
     const { address } = change;
     const problem =
@@ -72,9 +72,13 @@ export function planChange(
     case "remove":
       return planRemove(configuration, change.id, knownAddresses);
     case "updateAddress":
-      return planAddress(configuration, change, knownAddresses);
+      return planAddressUpdate(configuration, change, knownAddresses);
     case "replace":
-      return planReplace(view, { ...change, force }, { known: knownAddresses, hasCaughtUp: false });
+      return planReplace(
+        view,
+        { ...change, force },
+        { knownAddresses: knownAddresses, hasCaughtUp: false },
+      );
   }
 }
 
@@ -82,7 +86,7 @@ function planAdd(
   configuration: Configuration,
   { id, address, asLearner }: Extract<MembersChange, { kind: "add" }>,
   knownAddresses: Addresses,
-): MemberPlan | string {
+): MemberChangePlan | string {
   const problem = checkNewMember(configuration, id, address, knownAddresses);
   if (problem !== null) return problem;
   const { voters, learners, staging } = configuration;
@@ -98,7 +102,7 @@ function planAdd(
     finalVoters: asLearner ? voters : [...voters, id],
     steps: asLearner ? [addStep] : [addStep, describePromotion(id)],
     pendingReplacement: null,
-    newAddress: { id, address, isNewcomer: true, takenBy: null },
+    newAddress: { id, address, isNewMember: true, currentOwner: null },
   };
 }
 
@@ -110,7 +114,7 @@ function planPromote(
   configuration: Configuration,
   id: NodeId,
   knownAddresses: Addresses,
-): MemberPlan | string {
+): MemberChangePlan | string {
   const { voters, learners, staging } = configuration;
   if (voters.includes(id)) {
     if (!isProvisional(id, configuration)) return `${id} is already a voter`;
@@ -122,7 +126,7 @@ function planPromote(
   const target = {
     voters,
     learners,
-    staging: union(staging, id),
+    staging: including(staging, id),
     addresses: toAddressList(knownAddresses),
   };
   const finalVoters = [...voters, id];
@@ -143,7 +147,7 @@ function planRemove(
   configuration: Configuration,
   id: NodeId,
   knownAddresses: Addresses,
-): MemberPlan | string {
+): MemberChangePlan | string {
   const { voters, learners, staging } = configuration;
   if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
   if (voters.length === 1 && voters.includes(id)) return `${id} is the only voter`;
@@ -158,20 +162,20 @@ function planRemove(
   return { target, finalVoters: target.voters, steps, pendingReplacement: null, newAddress: null };
 }
 
-function planAddress(
+function planAddressUpdate(
   configuration: Configuration,
   { id, address }: Extract<MembersChange, { kind: "updateAddress" }>,
   knownAddresses: Addresses,
-): MemberPlan | string {
+): MemberChangePlan | string {
   const { voters, learners, staging } = configuration;
   if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
   const target = { voters, learners, staging, addresses: withAddress(knownAddresses, id, address) };
-  const before = knownAddresses.get(id) ?? "unknown";
+  const oldAddress = knownAddresses.get(id) ?? "unknown";
   const step =
-    before === address
+    oldAddress === address
       ? `keep ${id}'s address, ${address}`
-      : `change ${id}'s address to ${address} (was ${before})`;
-  const takenBy = [...knownAddresses].find(
+      : `change ${id}'s address to ${address} (was ${oldAddress})`;
+  const currentOwner = [...knownAddresses].find(
     (member) => member[0] !== id && member[1] === address,
   )?.[0];
   return {
@@ -179,27 +183,27 @@ function planAddress(
     finalVoters: voters,
     steps: [step],
     pendingReplacement: null,
-    newAddress: { id, address, isNewcomer: false, takenBy: takenBy ?? null },
+    newAddress: { id, address, isNewMember: false, currentOwner: currentOwner ?? null },
   };
 }
 
 /**
  * Plans the next step of a replacement: add `withId` as a learner, or, once it has caught up, swap
  * it for `id`.
- * @param facts `known` holds every member's address. `hasCaughtUp` says that the new member
- * recently had every committed entry. That is enough, because under continuous writes it may always
- * be slightly behind the commit index.
+ * @param leaderKnowledge `knownAddresses` holds every member's address. `hasCaughtUp` says that the
+ * new member recently had every committed entry. That is enough, because under continuous writes it
+ * may always be slightly behind the commit index.
  */
 export function planReplace(
   view: RaftView,
   { id, withId, address, force }: Replacement,
-  facts: { readonly known: Addresses; readonly hasCaughtUp: boolean },
-): MemberPlan | string {
-  const { known: knownAddresses, hasCaughtUp } = facts;
+  leaderKnowledge: { readonly knownAddresses: Addresses; readonly hasCaughtUp: boolean },
+): MemberChangePlan | string {
+  const { knownAddresses, hasCaughtUp } = leaderKnowledge;
   const { voters, learners, staging } = view.configuration;
   if (id === withId) return `${id} cannot replace itself: names cannot be reused`;
   if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
-  const finalVoters = voters.includes(id) ? union(without(voters, id), withId) : voters;
+  const finalVoters = voters.includes(id) ? including(without(voters, id), withId) : voters;
   const isCaughtUp =
     hasCaughtUp ||
     view.peers.some(
@@ -216,19 +220,19 @@ export function planReplace(
     const steps = [`replace ${id} with ${withId} in one step`];
     return { target, finalVoters, steps, pendingReplacement: null, newAddress: null };
   }
-  const isNewcomer = !learners.includes(withId);
+  const isNewMember = !learners.includes(withId);
   // The new member may reuse the address of the one it replaces, as when a host has lost its disk.
   // The probe verifies that `id` no longer responds there.
   const otherAddresses = new Map([...knownAddresses].filter(([member]) => member !== id));
-  const problem = isNewcomer
+  const problem = isNewMember
     ? checkNewMember(view.configuration, withId, address, otherAddresses)
     : null;
   if (problem !== null) return problem;
   const target = {
     voters,
-    learners: union(learners, withId),
+    learners: including(learners, withId),
     staging: without(staging, withId),
-    addresses: isNewcomer
+    addresses: isNewMember
       ? withAddress(knownAddresses, withId, address)
       : toAddressList(knownAddresses),
   };
@@ -237,7 +241,7 @@ export function planReplace(
     `replace ${id} with ${withId} in one step, once ${withId} has caught up ` +
       "(if the leader changes before then, repeat the request)",
   ];
-  const newAddress = isNewcomer ? { id: withId, address, isNewcomer, takenBy: null } : null;
+  const newAddress = isNewMember ? { id: withId, address, isNewMember, currentOwner: null } : null;
   return {
     target,
     finalVoters,
@@ -289,8 +293,8 @@ function checkNewMember(
   if (retired.includes(id)) return `${id} was a member before, and names cannot be reused`;
   const addressOwner = [...knownAddresses].find((member) => member[1] === address);
   if (addressOwner === undefined) return null;
-  const replace = `quorate member replace ${addressOwner[0]} ${id} ${address}`;
-  return `${address} is the address of ${addressOwner[0]}; if that member is lost: ${replace}`;
+  const replaceCommand = `quorate member replace ${addressOwner[0]} ${id} ${address}`;
+  return `${address} is the address of ${addressOwner[0]}; if that member is lost: ${replaceCommand}`;
 }
 
 function withAddress(knownAddresses: Addresses, id: NodeId, address: string): MemberAddress[] {
@@ -301,7 +305,7 @@ function toAddressList(knownAddresses: Addresses): MemberAddress[] {
   return [...knownAddresses].map(([id, address]) => ({ id, address }));
 }
 
-function union(ids: readonly NodeId[], id: NodeId): NodeId[] {
+function including(ids: readonly NodeId[], id: NodeId): NodeId[] {
   return [...new Set([...ids, id])];
 }
 

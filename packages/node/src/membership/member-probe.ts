@@ -46,10 +46,10 @@ export interface MemberProbeOptions {
   readonly timeoutMs?: number;
 }
 
-const TIMEOUT_MS = 2000;
+const DEFAULT_PROBE_TIMEOUT_MS = 2000;
 
 /** Maximum number of probes in flight. */
-const PROBES_MAX = 16;
+const IN_FLIGHT_PROBES_MAX = 16;
 
 /**
  * Finds out which server listens at an address, before that address is used in a membership change.
@@ -66,13 +66,13 @@ export class MemberProbe {
   }
 
   /** Probes `address` (`host:port`), where `id` is expected. Never rejects. */
-  async ask(id: NodeId, address: string): Promise<ProbeResult> {
+  async probe(id: NodeId, address: string): Promise<ProbeResult> {
     if (this.#options.transport?.isCutOff(id) === true) {
       const reason = `cannot be probed: an injected fault cuts the link to ${id} (quorate heal)`;
       return { kind: "noAnswer", code: "timeout", reason };
     }
-    if (this.#inFlightCount >= PROBES_MAX) {
-      const reason = `was not probed: ${PROBES_MAX} other probes are in flight`;
+    if (this.#inFlightCount >= IN_FLIGHT_PROBES_MAX) {
+      const reason = `was not probed: ${IN_FLIGHT_PROBES_MAX} other probes are in flight`;
       return { kind: "noAnswer", code: "busy", reason };
     }
     this.#inFlightCount += 1;
@@ -87,7 +87,7 @@ export class MemberProbe {
   }
 
   async #handshake(address: string): Promise<Hello> {
-    const { nodeId, bootId, dialer, timeoutMs = TIMEOUT_MS } = this.#options;
+    const { nodeId, bootId, dialer, timeoutMs = DEFAULT_PROBE_TIMEOUT_MS } = this.#options;
     return await dialer.handshake(address, clientHello(nodeId, bootId), timeoutMs);
   }
 
@@ -115,8 +115,8 @@ function classifyError({
   }
   // Only a protocol mismatch proves that this is the wrong server. Other refusals, such as for a
   // connection limit, may come from the right node.
-  const isForeign = kind === "protocol" || refusal?.code === "protocolVersion";
-  if (isForeign) {
+  const isProtocolMismatch = kind === "protocol" || refusal?.code === "protocolVersion";
+  if (isProtocolMismatch) {
     return {
       kind: "otherNode",
       hello: null,

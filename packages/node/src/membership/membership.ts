@@ -11,7 +11,7 @@ import type { ChangeOutcome } from "../driver/driver-outcomes.ts";
 import type { LagMonitor } from "../reports/lag-monitor.ts";
 import type { AddressCheckResult } from "./address-check.ts";
 import { checkAddress } from "./address-check.ts";
-import type { Addresses, MemberPlan, Replacement } from "./member-plan.ts";
+import type { Addresses, MemberChangePlan, Replacement } from "./member-plan.ts";
 import { planChange, planReplace } from "./member-plan.ts";
 import type { ProbeResult, MemberProbe } from "./member-probe.ts";
 import { probeWithOrigin } from "./origin-check.ts";
@@ -32,12 +32,12 @@ export type MembersOutcome =
       readonly message: string | null;
     };
 
-interface Precondition {
+interface AbortCheck {
   /**
    * Set only for an automatic change; null for an operator's request. The function returns why the
    * change must stop, or null if the change may proceed.
    */
-  readonly obstacle: (() => string | null) | null;
+  readonly getAbortReason: (() => string | null) | null;
 }
 
 interface Dependencies extends Replica {
@@ -54,7 +54,7 @@ interface Dependencies extends Replica {
  */
 export class Membership {
   readonly #node: Dependencies;
-  #pendingReplacement: (Replacement & Precondition) | null = null;
+  #pendingReplacement: (Replacement & AbortCheck) | null = null;
   #isSecondStepRunning = false;
 
   constructor(node: Dependencies) {
@@ -62,25 +62,25 @@ export class Membership {
   }
 
   /**
-   * Changes the membership, and calls `done` once, now or later.
-   * Pass `obstacle` only for a change that the cluster makes automatically. If it returns a reason
-   * before a replacement's second step, the replacement is abandoned.
-   * An automatic replacement can be an accident, as when a host boots without its data volume. The
-   * new member therefore stays "provisional" until an operator confirms it.
+   * Changes the membership, and calls `done` once, now or later. Pass `getAbortReason` only for a
+   * change that the cluster makes automatically. If it returns a reason before a replacement's
+   * second step, the replacement is abandoned. An automatic replacement can be an accident, as when
+   * a host boots without its data volume. The new member therefore stays "provisional" until an
+   * operator confirms it.
    */
   change(
     changeRequest: ChangeMembersRequest,
     done: (outcome: MembersOutcome) => void,
-    obstacle: Precondition["obstacle"] = null,
+    getAbortReason: AbortCheck["getAbortReason"] = null,
   ): void {
-    const request = { ...changeRequest, obstacle };
+    const request = { ...changeRequest, getAbortReason };
     const plan = this.#plan(request);
     if (!isPlan(plan)) {
       done(plan);
       return;
     }
     if (plan.newAddress === null) {
-      this.#execute(request, plan, done);
+      this.#checkQuorumAndPropose(request, plan, done);
       return;
     }
     const { id, address } = plan.newAddress;
@@ -123,7 +123,7 @@ export class Membership {
    * membership or the leader may have changed during the probe.
    */
   #onProbeResult(
-    request: ChangeMembersRequest & Precondition,
+    request: ChangeMembersRequest & AbortCheck,
     id: NodeId,
     probeResult: ProbeResult,
     done: (outcome: MembersOutcome) => void,
@@ -137,20 +137,36 @@ export class Membership {
     const { identity, directory } = this.#node;
     const ownIdentity = { ...identity, bootNumber: directory.identity.bootNumber };
     const recordedIdentity = id === identity.nodeId ? ownIdentity : directory.peerIdentity(id);
-    const facts = { answer: probeResult, known: recordedIdentity, force: request.force, hasOrigin };
+    const facts = {
+      probeResult: probeResult,
+      knownIdentity: recordedIdentity,
+      force: request.force,
+      hasOrigin,
+    };
     const check = plan.newAddress === null ? NO_NEW_ADDRESS : checkAddress(plan.newAddress, facts);
     if (check.kind === "refused") done(refused(check.code, check.message));
-    else this.#execute(request, { ...plan, steps: [...plan.steps, ...check.steps] }, done);
+    else {
+      this.#checkQuorumAndPropose(
+        request,
+        { ...plan, steps: [...plan.steps, ...check.steps] },
+        done,
+      );
+    }
   }
 
-  #beginReplacement(replaces: Replacement | null, obstacle: Precondition["obstacle"]): void {
-    if (replaces === null) return;
-    const { id, withId } = this.#pendingReplacement ?? replaces;
-    const supersedesPending = id !== replaces.id || withId !== replaces.withId;
+  #beginReplacement(
+    replacement: Replacement | null,
+    getAbortReason: AbortCheck["getAbortReason"],
+  ): void {
+    if (replacement === null) return;
+    const { id, withId } = this.#pendingReplacement ?? replacement;
+    const supersedesPending = id !== replacement.id || withId !== replacement.withId;
     if (supersedesPending) {
-      this.#endReplacement(`${replaces.id} is being replaced with ${replaces.withId} instead`);
+      this.#endReplacement(
+        `${replacement.id} is being replaced with ${replacement.withId} instead`,
+      );
     }
-    this.#pendingReplacement = { ...replaces, obstacle };
+    this.#pendingReplacement = { ...replacement, getAbortReason };
   }
 
   /** Ends the pending replacement. `failure` is null on success. */
@@ -181,8 +197,8 @@ export class Membership {
       return;
     }
     const plan =
-      pending.obstacle?.() ??
-      planReplace(view, pending, { known: this.#knownAddresses(), hasCaughtUp: true });
+      pending.getAbortReason?.() ??
+      planReplace(view, pending, { knownAddresses: this.#knownAddresses(), hasCaughtUp: true });
     // A plan that starts over at the first step means that the new member was removed meanwhile.
     if (typeof plan === "string" || plan.pendingReplacement !== null) {
       this.#isSecondStepRunning = false;
@@ -208,12 +224,12 @@ export class Membership {
     });
   }
 
-  #plan(request: ChangeMembersRequest & Precondition): MemberPlan | MembersOutcome {
+  #plan(request: ChangeMembersRequest & AbortCheck): MemberChangePlan | MembersOutcome {
     const view = this.#node.driver.view();
     const { change, expectedConfigurationIndex, force } = request;
     const refusal = checkCanChange(view, expectedConfigurationIndex);
     if (refusal !== null) return refusal;
-    const plan = planChange(view, change, { known: this.#knownAddresses(), force });
+    const plan = planChange(view, change, { knownAddresses: this.#knownAddresses(), force });
     if (typeof plan === "string") return refused("invalid", plan);
     const risk = force ? null : checkShrinkRisk(plan.finalVoters, view.configuration);
     if (risk !== null) return refused("quorumAtRisk", risk);
@@ -223,7 +239,7 @@ export class Membership {
     // join automatically get ids like `n1.3fa2c9`: a name and a suffix. An unconfirmed member is
     // provisional if another current or former member has the same name. So even the first `n1`
     // needs the mark, or it would become provisional when a second `n1` joined.
-    const isAutomatic = request.obstacle !== null;
+    const isAutomatic = request.getAbortReason !== null;
     if (isAutomatic && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }
@@ -232,14 +248,14 @@ export class Membership {
    * Checks that the change keeps a quorum, and proposes it unless it is a dry run. The Raft core
    * then applies stricter checks, so a change can fail although its dry run passed.
    */
-  #execute(
+  #checkQuorumAndPropose(
     {
       dryRun,
       force,
       expectedConfigurationIndex: expectedIndex,
-      obstacle,
-    }: ChangeMembersRequest & Precondition,
-    { target, finalVoters, steps, pendingReplacement }: MemberPlan,
+      getAbortReason,
+    }: ChangeMembersRequest & AbortCheck,
+    { target, finalVoters, steps, pendingReplacement }: MemberChangePlan,
     done: (outcome: MembersOutcome) => void,
   ): void {
     const view = this.#node.driver.view();
@@ -260,7 +276,7 @@ export class Membership {
       return;
     }
     this.#node.driver.changeMembers(target, { expectedIndex, force }, (outcome) => {
-      if (outcome.kind === "applied") this.#beginReplacement(pendingReplacement, obstacle);
+      if (outcome.kind === "applied") this.#beginReplacement(pendingReplacement, getAbortReason);
       done(toMembersOutcome(outcome, lines));
     });
   }
@@ -288,7 +304,7 @@ function describeLeaderChange(leaderId: NodeId | null): string {
  */
 const NO_NEW_ADDRESS: AddressCheckResult = { kind: "fine", steps: [] };
 
-function isPlan(plan: MemberPlan | MembersOutcome): plan is MemberPlan {
+function isPlan(plan: MemberChangePlan | MembersOutcome): plan is MemberChangePlan {
   return "target" in plan;
 }
 

@@ -65,28 +65,28 @@ export interface HelloSender {
 }
 
 /**
- * Builds the hello for the peer `to`, or for an inbound connection (null). `bulk` marks a
- * connection that carries snapshots.
+ * Builds the hello for the peer `to`, or for an inbound connection (null). `isSnapshotConnection`
+ * marks a connection that carries snapshots.
  */
 export function createHello(
   node: Replica,
   sender: HelloSender,
   to: NodeId | null,
-  bulk: boolean,
+  isSnapshotConnection: boolean,
 ): Hello {
   const { acquaintances } = sender;
   const view = node.driver.view();
-  const known = knownMembersOf(view);
-  const origin = known.origin?.id ?? sender.joinedOriginId;
-  const replaces = known.origin?.replaces;
+  const knownMembers = knownMembersOf(view);
+  const origin = knownMembers.origin?.id ?? sender.joinedOriginId;
+  const replaces = knownMembers.origin?.replaces;
   return {
     ...baseHello(node.identity),
     to,
-    capabilities: bulk ? [...CAPABILITIES, BULK_CAPABILITY] : CAPABILITIES,
+    capabilities: isSnapshotConnection ? [...CAPABILITIES, BULK_CAPABILITY] : CAPABILITIES,
     bootNumber: node.directory.identity.bootNumber,
     configurationIndex: view.configurationIndex,
     ...(origin === null ? {} : { origin }),
-    ...(known.isEmpty ? { isEmpty: true } : {}),
+    ...(knownMembers.isEmpty ? { isEmpty: true } : {}),
     ...(acquaintances === null ? {} : { acquaintances }),
     ...(replaces === undefined ? {} : { replaces }),
   };
@@ -98,7 +98,7 @@ export function createHello(
  * receiver compares fewer, as if the sender had discarded them already. It is needed only if names
  * and addresses are very long.
  */
-export function trimToFit(hello: Hello): Hello {
+export function dropEpochsToFit(hello: Hello): Hello {
   const { epochs = [] } = hello;
   if (epochs.length <= 1) return hello;
   try {
@@ -106,12 +106,12 @@ export function trimToFit(hello: Hello): Hello {
     return hello;
   } catch (error) {
     if (!(error instanceof EncodeError)) throw error;
-    return trimToFit({ ...hello, epochs: epochs.slice(1) });
+    return dropEpochsToFit({ ...hello, epochs: epochs.slice(1) });
   }
 }
 
 /** The hello of a node that has no data directory yet. */
-export function blankHello(identity: NodeIdentity): Hello {
+export function helloOfNodeWithoutData(identity: NodeIdentity): Hello {
   return { ...baseHello(identity), isEmpty: true };
 }
 
@@ -145,5 +145,12 @@ export function knownMembersOf(view: RaftView): KnownMembers {
   const hasIntactLog = view.voteFloor === null;
   const isCommitted = configurationIndex <= commitIndex;
   const isEmpty = lastLogIndex === 0;
-  return { configuration, configurationIndex, isCommitted, origin, isEmpty, isWhole: hasIntactLog };
+  return {
+    configuration,
+    configurationIndex,
+    isCommitted,
+    origin,
+    isEmpty,
+    hasIntactLog: hasIntactLog,
+  };
 }

@@ -18,7 +18,7 @@ export async function probeWithOrigin(
   id: NodeId,
   address: string,
 ): Promise<ProbeResult> {
-  const answer = await probe.ask(id, address);
+  const answer = await probe.probe(id, address);
   if (answer.kind !== "answered") return answer;
   const ownState = { ...identity, ...knownMembersOf(driver.view()), level: store.level };
   const reason = checkNewMember(ownState, await addIsEmpty(answer.hello, address));

@@ -73,10 +73,10 @@ export class OriginKeeper implements DriverObserver {
 
 /** 128 random bits. */
 function randomOriginId(random: Random): string {
-  const draw = (): string =>
+  const randomHex32Bits = (): string =>
     random
       .below(2 ** 32)
       .toString(16)
       .padStart(8, "0");
-  return `${draw()}${draw()}${draw()}${draw()}`;
+  return `${randomHex32Bits()}${randomHex32Bits()}${randomHex32Bits()}${randomHex32Bits()}`;
 }

@@ -1,5 +1,5 @@
 import type { Hello, HelloRefused, RaftMessage, Standing } from "@quorate/wire";
-import { copyRefusal, describeCopy } from "../transport/copy-refusal.ts";
+import { staleDataRefusal, describeLostOrCopiedData } from "../transport/copy-refusal.ts";
 import { describeLoss } from "./acknowledgements.ts";
 import { readExclusion, writeExclusion } from "./copy-records.ts";
 import type { Replica } from "./replica.ts";
@@ -18,7 +18,7 @@ export class Participation {
   constructor(node: Replica) {
     const reason = readExclusion(node.directory);
     this.#node = node;
-    this.#exclusion = reason === null ? null : copyRefusal(node.identity.nodeId, reason);
+    this.#exclusion = reason === null ? null : staleDataRefusal(node.identity.nodeId, reason);
     this.#hasContactedPeers = node.directory.identity.bootNumber === 1;
   }
 
@@ -27,7 +27,7 @@ export class Participation {
     return this.#exclusion;
   }
 
-  get isAllowed(): boolean {
+  get mayExchangeMessages(): boolean {
     this.#hasContactedPeers ||= this.#node.transport.hasTriedAll;
     return this.#hasContactedPeers && this.#exclusion === null;
   }
@@ -50,8 +50,8 @@ export class Participation {
    * The message to send, or null to drop it. A leader adds its durable index to heartbeats, so that
    * its followers can notice if it later loses those entries.
    */
-  outbound(message: RaftMessage): RaftMessage | null {
-    if (!this.isAllowed) return null;
+  prepareOutbound(message: RaftMessage): RaftMessage | null {
+    if (!this.mayExchangeMessages) return null;
     if (message.type !== "AppendEntries" || message.entries.length > 0) return message;
     return { ...message, durableIndex: this.#node.driver.live.durableIndex };
   }
@@ -63,15 +63,15 @@ export class Participation {
    * boot id does not settle that, because a virtual machine keeps its boot id when it is restored
    * from a memory snapshot.
    */
-  checkReply({ acknowledged }: Hello): void {
+  excludeSelfIfDataLost({ acknowledged }: Hello): void {
     const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);
-    if (loss !== null) this.exclude(describeCopy(this.#node.identity.nodeId, loss));
+    if (loss !== null) this.excludeSelf(describeLostOrCopiedData(this.#node.identity.nodeId, loss));
   }
 
-  exclude(reason: string): void {
+  excludeSelf(reason: string): void {
     if (this.#exclusion !== null) return;
     const { identity, driver, directory, transport } = this.#node;
-    const refusal = copyRefusal(identity.nodeId, reason);
+    const refusal = staleDataRefusal(identity.nodeId, reason);
     this.#exclusion = refusal;
     driver.withdraw();
     writeExclusion(directory, reason, () => transport.recheck(() => refusal));

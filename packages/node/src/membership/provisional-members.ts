@@ -18,18 +18,20 @@ import { majorityOf } from "../raft/index.ts";
 export function checkPromotionRisk(
   id: NodeId,
   configuration: Configuration,
-  isSilent: (id: NodeId) => boolean,
+  isUnresponsive: (id: NodeId) => boolean,
 ): string | null {
   if (!isProvisional(id, configuration)) return null;
-  const isUnconfirmed = (one: NodeId): boolean => isProvisional(one, configuration);
+  const isProvisionalMember = (memberId: NodeId): boolean => isProvisional(memberId, configuration);
   const otherVoters = [
     ...configuration.voters,
-    ...configuration.staging.filter(isUnconfirmed),
-  ].filter((one) => nameOfMember(one) !== nameOfMember(id));
-  const unreliable = otherVoters.filter((one) => isUnconfirmed(one) || isSilent(one));
+    ...configuration.staging.filter(isProvisionalMember),
+  ].filter((memberId) => nameOfMember(memberId) !== nameOfMember(id));
+  const unreliable = otherVoters.filter(
+    (memberId) => isProvisionalMember(memberId) || isUnresponsive(memberId),
+  );
   if (otherVoters.length - unreliable.length >= majorityOf(otherVoters.length + 1)) return null;
   const reasons = unreliable.map(
-    (one) => `${one} is ${isUnconfirmed(one) ? "provisional" : "silent"}`,
+    (memberId) => `${memberId} is ${isProvisionalMember(memberId) ? "provisional" : "silent"}`,
   );
   return reasons.length === 0 ? "there are too few voters" : reasons.join(", ");
 }
@@ -42,18 +44,20 @@ export function checkShrinkRisk(
   finalVoters: readonly NodeId[],
   configuration: Configuration,
 ): string | null {
-  const isUnconfirmed = (one: NodeId): boolean => isProvisional(one, configuration);
-  const removed = configuration.voters.filter((one) => !finalVoters.includes(one));
+  const isProvisionalMember = (memberId: NodeId): boolean => isProvisional(memberId, configuration);
+  const removed = configuration.voters.filter((memberId) => !finalVoters.includes(memberId));
   // Removing only provisional voters never increases the risk.
-  if (finalVoters.length >= configuration.voters.length || removed.every(isUnconfirmed)) {
+  if (finalVoters.length >= configuration.voters.length || removed.every(isProvisionalMember)) {
     return null;
   }
-  const voters = [...new Set([...finalVoters, ...configuration.staging.filter(isUnconfirmed)])];
-  const unconfirmed = voters.filter(isUnconfirmed);
-  if (voters.length - unconfirmed.length >= majorityOf(voters.length)) return null;
+  const voters = [
+    ...new Set([...finalVoters, ...configuration.staging.filter(isProvisionalMember)]),
+  ];
+  const provisionalVoters = voters.filter(isProvisionalMember);
+  if (voters.length - provisionalVoters.length >= majorityOf(voters.length)) return null;
   return (
-    `the quorum would depend on provisional voters (${unconfirmed.join(", ")}), which vanish if an old volume returns. ` +
-    `Check that each is on its permanent disk, and first run: quorate member promote ${unconfirmed[0]}`
+    `the quorum would depend on provisional voters (${provisionalVoters.join(", ")}), which vanish if an old volume returns. ` +
+    `Check that each is on its permanent disk, and first run: quorate member promote ${provisionalVoters[0]}`
   );
 }
 

@@ -28,15 +28,19 @@ export function describeQuorum(
   voters: readonly NodeId[],
   lag: LagMonitor,
 ): QuorumArithmetic {
-  const live = new Set(view.peers.filter((peer) => peer.recentlyActive).map(({ id }) => id));
-  live.add(nodeId);
-  const lagging = view.configuration.voters.filter((id) => live.has(id) && lag.isLagging(id));
-  const before = countVotes(view.configuration.voters, live, lagging);
+  const respondingIds = new Set(
+    view.peers.filter((peer) => peer.recentlyActive).map(({ id }) => id),
+  );
+  respondingIds.add(nodeId);
+  const lagging = view.configuration.voters.filter(
+    (id) => respondingIds.has(id) && lag.isLagging(id),
+  );
+  const before = countVotes(view.configuration.voters, respondingIds, lagging);
   const peerIds = new Set(view.peers.map(({ id }) => id));
   const newcomers = voters.filter((id) => id !== nodeId && !peerIds.has(id));
-  const after = countVotes(voters, live, lagging, newcomers);
-  const votersChange = !sameVoters(view.configuration.voters, voters);
-  if (!votersChange) {
+  const after = countVotes(voters, respondingIds, lagging, newcomers);
+  const areVotersChanging = !sameVoters(view.configuration.voters, voters);
+  if (!areVotersChanging) {
     // The voters stay the same, so count lagging voters as healthy. Otherwise their lag could get
     // the change refused, although the change, such as a corrected address, may be what fixes the
     // lag.
@@ -58,19 +62,20 @@ export function describeQuorum(
 
 function countVotes(
   voters: readonly NodeId[],
-  live: ReadonlySet<NodeId>,
+  respondingIds: ReadonlySet<NodeId>,
   lagging: readonly NodeId[],
   newcomers: readonly NodeId[] = [],
 ): { readonly text: string; readonly tolerance: number } {
-  const silent = voters.filter((id) => !live.has(id) && !newcomers.includes(id));
+  const silentVoters = voters.filter((id) => !respondingIds.has(id) && !newcomers.includes(id));
   const majority = majorityOf(voters.length);
-  const behind = voters.filter((id) => lagging.includes(id));
-  const tolerance = voters.length - silent.length - behind.length - majority;
-  const responding = voters.length - silent.length - newcomers.length;
+  const laggingVoters = voters.filter((id) => lagging.includes(id));
+  const tolerance = voters.length - silentVoters.length - laggingVoters.length - majority;
+  const responding = voters.length - silentVoters.length - newcomers.length;
   const respondingText = `${responding} of ${voters.length} voters respond`;
   const newcomersText = newcomers.map((id) => `, ${id} counts once it has caught up`).join("");
-  const silentText = silent.length === 0 ? "" : ` (not ${silent.join(", ")})`;
-  const laggingText = behind.length === 0 ? "" : `, ${behind.join(" and ")} cannot keep up`;
+  const silentText = silentVoters.length === 0 ? "" : ` (not ${silentVoters.join(", ")})`;
+  const laggingText =
+    laggingVoters.length === 0 ? "" : `, ${laggingVoters.join(" and ")} cannot keep up`;
   const text = `${respondingText}${silentText}${laggingText}${newcomersText}, the quorum is ${majority}; ${describeTolerance(tolerance)}`;
   return { text, tolerance };
 }

@@ -90,7 +90,7 @@ export class Roster {
    * The members that are not known to use TLS. If this node has no certificate, only its own id is
    * returned.
    */
-  withoutTls(): readonly NodeId[] {
+  membersWithoutTls(): readonly NodeId[] {
     const { identity, security, transport } = this.#node;
     if (!security.hasCertificate) return [identity.nodeId];
     const { plaintextPeers } = security.status();

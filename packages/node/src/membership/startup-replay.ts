@@ -39,7 +39,7 @@ export class StartupReplay {
     else this.#callbacks.push(done);
   }
 
-  applied(index: LogIndex): void {
+  onApplied(index: LogIndex): void {
     if (this.#callbacks === null) return;
     this.#report(this.#commitIndex - index);
     if (index < this.#commitIndex) return;

@@ -45,7 +45,7 @@ export class UpgradeGuard {
    * Wraps the storage, so that the directory's format is upgraded before the `upgrade` entry is
    * written.
    */
-  around(storage: Storage): Storage {
+  wrapStorage(storage: Storage): Storage {
     return {
       get recovered() {
         return storage.recovered;

@@ -10,7 +10,7 @@ import type { Roster } from "./roster.ts";
  * `bootNumber` stores the data format version that the hold blocks. No real node can have this id,
  * so earlier releases ignore the row.
  */
-const HOLD_ROW = "(hold)";
+const HOLD_FAKE_PEER_ID = "(hold)";
 
 interface Dependencies extends NodeEnvironment {
   readonly roster: Roster;
@@ -42,8 +42,8 @@ export class UpgradeHold {
     // Level 2 is ambiguous: a new store may stay there while an initial member is down, but a store
     // from release 0.1 is also at level 2. That release has no `auto-join`, so level 2 counts as
     // new only if `auto-join` is set.
-    const isNew = store.level <= (config.autoJoin ? 2 : 1);
-    return !isNew && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
+    const isNewCluster = store.level <= (config.autoJoin ? 2 : 1);
+    return !isNewCluster && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
   }
 
   /**
@@ -56,24 +56,24 @@ export class UpgradeHold {
   }
 
   /** The hold's row, to copy into the new data directory during recovery. */
-  get rows(): PeerRows {
-    const row = this.#node.directory.peerIdentity(HOLD_ROW);
-    return row === null ? [] : [[HOLD_ROW, row]];
+  get peerTableRows(): PeerRows {
+    const row = this.#node.directory.peerIdentity(HOLD_FAKE_PEER_ID);
+    return row === null ? [] : [[HOLD_FAKE_PEER_ID, row]];
   }
 
   /**
    * Persists the hold that a peer's hello or this node's own setting asks for. Call with the hello
    * of each admitted peer.
    */
-  record({ heldLevel = 0 }: Pick<Hello, "heldLevel"> = {}): void {
+  persistRequestedHold({ heldLevel = 0 }: Pick<Hello, "heldLevel"> = {}): void {
     const { store, directory } = this.#node;
     const level = Math.max(heldLevel, this.heldLevel);
     if (level <= Math.max(store.level, this.#recordedLevel)) return;
     const row = { incarnation: "-", bootNumber: level, bootId: "-" };
-    directory.rememberPeer(HOLD_ROW, row, () => undefined);
+    directory.rememberPeer(HOLD_FAKE_PEER_ID, row, () => undefined);
   }
 
   get #recordedLevel(): number {
-    return this.#node.directory.peerIdentity(HOLD_ROW)?.bootNumber ?? 0;
+    return this.#node.directory.peerIdentity(HOLD_FAKE_PEER_ID)?.bootNumber ?? 0;
   }
 }

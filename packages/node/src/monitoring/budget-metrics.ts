@@ -1,6 +1,6 @@
 import type { MemoryBudget } from "../budget/memory-budget.ts";
-import { LISTED_USERS } from "../budget/memory-budget.ts";
-import { USES } from "../budget/shares.ts";
+import { LARGEST_USERS_COUNT } from "../budget/memory-budget.ts";
+import { MEMORY_USES } from "../budget/shares.ts";
 import type { StateMetric } from "./state-metrics.ts";
 
 const POOLS = ["users", "strangers"] as const;
@@ -21,7 +21,7 @@ export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
     "quorate_memory_budget_used_bytes",
     "What it holds for them.",
     (budget) =>
-      POOLS.flatMap((pool) => USES.map((use) => [{ pool, use }, budget[pool].usage[use]])),
+      POOLS.flatMap((pool) => MEMORY_USES.map((use) => [{ pool, use }, budget[pool].usage[use]])),
     "pool",
     "use",
   ],
@@ -32,7 +32,7 @@ export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
       const users = budget.largestUsers();
       const sampleOf = (_: unknown, at: number) =>
         [{ rank: String(at + 1) }, users[at]?.usage.total ?? 0] as const;
-      return Array.from({ length: LISTED_USERS }, sampleOf);
+      return Array.from({ length: LARGEST_USERS_COUNT }, sampleOf);
     },
     "rank",
   ],

@@ -15,7 +15,7 @@ type Histogram = Prometheus.Histogram<string>;
  */
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.3, 1, 2.5, 10];
 
-const AUTH_REASONS = [
+const AUTH_REFUSAL_REASONS = [
   "unauthenticated",
   "permissionDenied",
   "password",
@@ -29,8 +29,8 @@ const AUTH_REASONS = [
  * Prometheus's `rate()` misses the first increment of a new series, so the common series are
  * initialized to zero.
  */
-const COMMON_TYPES: readonly MeteredType[] = ["Get", "Range", "Put", "Delete", "Txn"];
-const COMMON_CODES: readonly MeteredCode[] = ["ok", "noLeader", "overloaded", "storageFull"];
+const COMMON_REQUEST_TYPES: readonly MeteredType[] = ["Get", "Range", "Put", "Delete", "Txn"];
+const COMMON_REPLY_CODES: readonly MeteredCode[] = ["ok", "noLeader", "overloaded", "storageFull"];
 
 /**
  * The counters and histograms of what happens on a node. Each label value is a member id or comes
@@ -39,21 +39,21 @@ const COMMON_CODES: readonly MeteredCode[] = ["ok", "noLeader", "overloaded", "s
 export class EventMetrics implements Meter {
   readonly #requests: Counter;
   readonly #authRefusals: Counter;
-  readonly #rejections: Counter;
+  readonly #connectionRejections: Counter;
   readonly #leaderChanges: Counter;
   readonly #requestSeconds: Histogram;
   readonly #commitSeconds: Histogram;
   readonly #syncSeconds: Histogram;
   readonly #roundTripSeconds: Histogram;
   readonly #loopDelaySeconds: Histogram;
-  readonly #peers = new Set<NodeId>();
+  readonly #peersWithRoundTripSeries = new Set<NodeId>();
   #lastLeaderTerm: Term | null = null;
 
   constructor(library: typeof Prometheus, registry: Prometheus.Registry) {
     const registers = [registry];
     const counter = (name: string, help: string, ...labelNames: string[]): Counter =>
       new library.Counter({ name: `quorate_${name}`, help, labelNames, registers });
-    const seconds = (name: string, help: string, ...labelNames: string[]): Histogram =>
+    const secondsHistogram = (name: string, help: string, ...labelNames: string[]): Histogram =>
       new library.Histogram({
         name: `quorate_${name}`,
         help,
@@ -67,7 +67,7 @@ export class EventMetrics implements Meter {
       "Requests, logins and connections refused for their credentials or rights.",
       "reason",
     );
-    this.#rejections = counter(
+    this.#connectionRejections = counter(
       "connections_rejected_total",
       "Connections that ended before their handshake was complete.",
       "reason",
@@ -76,29 +76,32 @@ export class EventMetrics implements Meter {
       "raft_leader_changes_total",
       "Elections seen, after the first leader since the start.",
     );
-    this.#requestSeconds = seconds(
+    this.#requestSeconds = secondsHistogram(
       "request_duration_seconds",
       "Time from reading a request to its reply.",
       "type",
     );
-    this.#commitSeconds = seconds(
+    this.#commitSeconds = secondsHistogram(
       "raft_commit_duration_seconds",
       "Time from proposing an entry to applying it, on the leader.",
     );
-    this.#syncSeconds = seconds("disk_sync_duration_seconds", "Time to write and sync a batch.");
-    this.#roundTripSeconds = seconds(
+    this.#syncSeconds = secondsHistogram(
+      "disk_sync_duration_seconds",
+      "Time to write and sync a batch.",
+    );
+    this.#roundTripSeconds = secondsHistogram(
       "peer_round_trip_seconds",
       "Round-trip time to a peer, sampled every second.",
       "peer",
     );
-    this.#loopDelaySeconds = seconds(
+    this.#loopDelaySeconds = secondsHistogram(
       "event_loop_delay_seconds",
       "How late a timer ran, sampled ten times a second.",
     );
-    for (const reason of AUTH_REASONS) this.#authRefusals.inc({ reason }, 0);
-    for (const type of COMMON_TYPES) {
+    for (const reason of AUTH_REFUSAL_REASONS) this.#authRefusals.inc({ reason }, 0);
+    for (const type of COMMON_REQUEST_TYPES) {
       this.#requestSeconds.zero({ type });
-      for (const code of COMMON_CODES) this.#requests.inc({ type, code }, 0);
+      for (const code of COMMON_REPLY_CODES) this.#requests.inc({ type, code }, 0);
     }
   }
 
@@ -116,7 +119,7 @@ export class EventMetrics implements Meter {
   onRejected(error: ConnectionError): void {
     const reason = rejectionReason(error);
     if (reason !== null) this.#authRefusals.inc({ reason });
-    this.#rejections.inc({ reason: reason ?? error.refusal?.code ?? error.kind });
+    this.#connectionRejections.inc({ reason: reason ?? error.refusal?.code ?? error.kind });
   }
 
   onStep(_before: RaftView, { leaderId, currentTerm }: RaftView): void {
@@ -138,13 +141,13 @@ export class EventMetrics implements Meter {
    * each replaced member would leave a stale series.
    */
   onRoundTrips(roundTripsMs: ReadonlyMap<NodeId, number>): void {
-    for (const peer of this.#peers) {
+    for (const peer of this.#peersWithRoundTripSeries) {
       if (roundTripsMs.has(peer)) continue;
-      this.#peers.delete(peer);
+      this.#peersWithRoundTripSeries.delete(peer);
       this.#roundTripSeconds.remove({ peer });
     }
     for (const [peer, ms] of roundTripsMs) {
-      this.#peers.add(peer);
+      this.#peersWithRoundTripSeries.add(peer);
       this.#roundTripSeconds.observe({ peer }, ms / 1000);
     }
   }

@@ -13,7 +13,7 @@ import type { Log } from "../reports/log.ts";
  */
 export const HTTP_CONNECTIONS_MAX = 32;
 /** Covers a connection's whole lifetime: its single request and the reply. */
-export const HTTP_DEADLINE_MS = 10_000;
+export const HTTP_CONNECTION_TIMEOUT_MS = 10_000;
 const HEADERS_MAX_BYTES = 8 * 1024;
 
 export interface HttpReply {
@@ -96,7 +96,7 @@ export class HttpPort implements Listener {
     }
     const address = formatAddress({ host: socket.remoteAddress ?? "?", port: 1 });
     this.#sockets.set(socket, { source: sourceKey(address), isBuildingReply: false });
-    const deadline = this.#options.clock.after(HTTP_DEADLINE_MS, () => socket.destroy());
+    const deadline = this.#options.clock.after(HTTP_CONNECTION_TIMEOUT_MS, () => socket.destroy());
     socket.once("close", () => {
       deadline.cancel();
       this.#sockets.delete(socket);
@@ -119,7 +119,11 @@ export class HttpPort implements Listener {
   async #respond(request: Http.IncomingMessage, response: Http.ServerResponse): Promise<void> {
     const state = this.#sockets.get(request.socket) ?? { isBuildingReply: false };
     state.isBuildingReply = true;
-    const { status, text, contentType = "text/plain; charset=utf-8" } = await this.#reply(request);
+    const {
+      status,
+      text,
+      contentType = "text/plain; charset=utf-8",
+    } = await this.#buildReply(request);
     state.isBuildingReply = false;
     response.writeHead(status, {
       "Content-Type": contentType,
@@ -132,7 +136,7 @@ export class HttpPort implements Listener {
     response.end(text);
   }
 
-  async #reply({ method, url = "" }: Http.IncomingMessage): Promise<HttpReply> {
+  async #buildReply({ method, url = "" }: Http.IncomingMessage): Promise<HttpReply> {
     if (method !== "GET" && method !== "HEAD") return { status: 405, text: "use GET\n" };
     const parsed = URL.parse(url, "http://localhost");
     if (parsed === null) return { status: 400, text: "the path is malformed\n" };

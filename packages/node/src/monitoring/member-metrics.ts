@@ -2,15 +2,17 @@ import type { NodeStatus, PeerStatus } from "@quorate/wire";
 import type { MonitoredNode } from "./monitored-node.ts";
 import type { StateMetric } from "./state-metrics.ts";
 
-type Member = NodeStatus & Pick<MonitoredNode, "proposals">;
+type MemberState = NodeStatus & Pick<MonitoredNode, "proposals">;
 
 /** Builds the function that reads a metric with one value for each peer. */
 const perPeer =
-  (read: (peer: PeerStatus, status: Member) => number | boolean | null): StateMetric<Member>[2] =>
+  (
+    read: (peer: PeerStatus, status: MemberState) => number | boolean | null,
+  ): StateMetric<MemberState>[2] =>
   (status) =>
     status.peers.map((peer) => [{ peer: peer.id }, read(peer, status)]);
 
-const RAFT: readonly StateMetric<Member>[] = [
+const RAFT_METRICS: readonly StateMetric<MemberState>[] = [
   ["raft_has_leader", "Whether this node knows a leader.", (status) => status.leaderId !== null],
   ["raft_is_leader", "Whether this node is the leader.", (status) => status.role === "leader"],
   ["raft_term", "The current term.", (status) => status.currentTerm],
@@ -65,7 +67,7 @@ const RAFT: readonly StateMetric<Member>[] = [
   ],
 ];
 
-const STORE: readonly StateMetric<Member>[] = [
+const STORE_AND_DISK_METRICS: readonly StateMetric<MemberState>[] = [
   ["store_bytes", "Size of the current keys and values.", (status) => status.storeBytes],
   ["store_history_bytes", "Memory that old revisions take.", (status) => status.historyBytes ?? 0],
   ["store_max_bytes", "The quota, at which puts are refused.", (status) => status.storeMaxBytes],
@@ -103,11 +105,12 @@ const STORE: readonly StateMetric<Member>[] = [
 ];
 
 /** The metrics that only a member has. They are sizes and counts: none names a key or a user. */
-export const MEMBER_METRICS: readonly StateMetric<Member>[] = [...RAFT, ...STORE].map(
-  ([name, ...rest]) => [`quorate_${name}`, ...rest],
-);
+export const MEMBER_METRICS: readonly StateMetric<MemberState>[] = [
+  ...RAFT_METRICS,
+  ...STORE_AND_DISK_METRICS,
+].map(([name, ...rest]) => [`quorate_${name}`, ...rest]);
 
-function reachableVoters({ members, peers, nodeId }: Member): number {
+function reachableVoters({ members, peers, nodeId }: MemberState): number {
   const reached = new Set([nodeId, ...peers.filter((peer) => peer.connected).map(({ id }) => id)]);
   return members.filter(({ id, voter }) => voter && reached.has(id)).length;
 }

@@ -12,7 +12,7 @@ import type { NodePhase } from "./monitored-node.ts";
 import { PROBE_PATH, Probes } from "./probes.ts";
 import { PROCESS_METRICS } from "./process-metrics.ts";
 import { Sampler } from "./sampler.ts";
-import { registerState } from "./state-metrics.ts";
+import { registerStateMetrics } from "./state-metrics.ts";
 
 /**
  * Minimum interval between two renderings of the metrics. More frequent scrapes share one result,
@@ -36,10 +36,10 @@ export interface MonitorOptions {
  * them.
  */
 export async function createMonitor(options: MonitorOptions): Promise<Monitor> {
-  const { default: library } = await import("@prometheus-io/client");
+  const { default: prometheus } = await import("@prometheus-io/client");
   // Get `node:http` with `getBuiltinModule`, not `import()`. The bundler leaves an `import()` of a
   // built-in module in its output, which would then fail under Jest.
-  return new Monitor(options, process.getBuiltinModule("node:http"), library);
+  return new Monitor(options, process.getBuiltinModule("node:http"), prometheus);
 }
 
 /**
@@ -50,12 +50,12 @@ export class Monitor {
   /** The node's lifecycle phase. The monitor's owner must keep it up to date. */
   phase: NodePhase = { kind: "loading" };
   /** The HTTP server. The monitor's owner starts it by calling `listen`. */
-  readonly port: HttpPort;
+  readonly httpServer: HttpPort;
   /**
    * The metrics that the node updates as events happen. State metrics, in contrast, are read at
    * each scrape.
    */
-  readonly meter: EventMetrics;
+  readonly eventMetrics: EventMetrics;
   readonly #options: MonitorOptions;
   /**
    * This node's own registry. Prometheus's global registry is not used, because the host
@@ -68,28 +68,28 @@ export class Monitor {
   #nextRendering: Promise<string> | null = null;
   #lastRenderedAtMs = -Infinity;
 
-  constructor(options: MonitorOptions, http: typeof Http, library: typeof Prometheus) {
+  constructor(options: MonitorOptions, http: typeof Http, prometheus: typeof Prometheus) {
     const { clock, log } = options;
     const phase = (): NodePhase => this.phase;
     this.#options = options;
-    this.#registry = new library.Registry();
-    this.#refreshStateMetrics = this.#registerState(library);
-    this.meter = new EventMetrics(library, this.#registry);
+    this.#registry = new prometheus.Registry();
+    this.#refreshStateMetrics = this.#registerStateMetrics(prometheus);
+    this.eventMetrics = new EventMetrics(prometheus, this.#registry);
     this.#probes = new Probes(clock, phase);
-    this.#sampler = new Sampler({ ...options, events: this.meter, phase });
-    this.port = new HttpPort({ http, serve: (url) => this.#serve(url), clock, log });
+    this.#sampler = new Sampler({ ...options, events: this.eventMetrics, phase });
+    this.httpServer = new HttpPort({ http, serve: (url) => this.#serve(url), clock, log });
     this.#sampler.start();
   }
 
   async close(): Promise<void> {
     this.#sampler.stop();
-    await this.port.close();
+    await this.httpServer.close();
   }
 
-  #registerState(library: typeof Prometheus): () => void {
-    const setProcess = registerState(library, this.#registry, PROCESS_METRICS);
-    const setMember = registerState(library, this.#registry, MEMBER_METRICS);
-    const setBudget = registerState(library, this.#registry, BUDGET_METRICS);
+  #registerStateMetrics(prometheus: typeof Prometheus): () => void {
+    const setProcessMetrics = registerStateMetrics(prometheus, this.#registry, PROCESS_METRICS);
+    const setMemberMetrics = registerStateMetrics(prometheus, this.#registry, MEMBER_METRICS);
+    const setMemoryBudgetMetrics = registerStateMetrics(prometheus, this.#registry, BUDGET_METRICS);
     return () => {
       const { phase } = this;
       const node = "node" in phase ? phase.node : null;
@@ -98,9 +98,9 @@ export class Monitor {
       // directory, but knows no members until it is added. A removed node has stale data, which
       // says nothing about the cluster.
       const isNonMember = status !== null && (status.members.length === 0 || status.retired);
-      setMember(isNonMember ? null : status);
-      setBudget(this.#options.budget);
-      setProcess({
+      setMemberMetrics(isNonMember ? null : status);
+      setMemoryBudgetMetrics(this.#options.budget);
+      setProcessMetrics({
         ...this.#options,
         isWaitingToJoin: phase.kind === "waiting" || isNonMember,
         isLoading: phase.kind === "loading",
@@ -113,7 +113,7 @@ export class Monitor {
 
   async #serve({ pathname, searchParams }: URL): Promise<HttpReply> {
     if (pathname === "/metrics") {
-      const text = await (this.#nextRendering ??= this.#render());
+      const text = await (this.#nextRendering ??= this.#renderThrottled());
       return { status: 200, text, contentType: this.#registry.contentType };
     }
     const { probe, check } = PROBE_PATH.exec(pathname)?.groups ?? {};
@@ -123,7 +123,7 @@ export class Monitor {
     return { status: 404, text: "this port serves /metrics, /livez and /readyz\n" };
   }
 
-  async #render(): Promise<string> {
+  async #renderThrottled(): Promise<string> {
     const { clock } = this.#options;
     const pauseMs = Math.max(0, this.#lastRenderedAtMs + RENDER_INTERVAL_MIN_MS - clock.nowMs());
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));

@@ -13,7 +13,7 @@ export const PROBE_PATH: RegExp = /^\/(?<probe>livez|readyz)(?:\/(?<check>[^/]+)
 type Failure = string | null;
 type Check = (phase: NodePhase, status: NodeStatus | null) => Failure | Promise<Failure>;
 
-const NOT_SERVING = {
+const NOT_SERVING_REASONS = {
   waiting: "the node has no data: it is waiting for quorate init, or to join its cluster",
   loading: "the node is loading its data",
   stopping: "the node is stopping",
@@ -33,11 +33,11 @@ export class Probes {
     livez: { serializable_read: () => null },
     readyz: {
       data_corruption: (_phase, status) => (status === null ? null : checkCorruption(status)),
-      serializable_read: ({ kind }) => (kind === "serving" ? null : NOT_SERVING[kind]),
+      serializable_read: ({ kind }) => (kind === "serving" ? null : NOT_SERVING_REASONS[kind]),
       linearizable_read: (phase, status) =>
         phase.kind === "serving"
-          ? this.#read(phase.node, isSlow(status ?? {}))
-          : NOT_SERVING[phase.kind],
+          ? this.#checkLinearizableRead(phase.node, isSlow(status ?? {}))
+          : NOT_SERVING_REASONS[phase.kind],
       non_learner: (_phase, status) => (status === null ? null : checkIsVoter(status)),
     },
   };
@@ -80,8 +80,8 @@ export class Probes {
    * Runs a linearizable read. Concurrent probes share one read, so that reads cannot pile up on a
    * node that does not catch up. The deadline is longer if the cluster runs in slow motion.
    */
-  #read(node: MonitoredNode, slow: boolean): Promise<Failure> {
-    const waitMs = pacedMs(READ_DEADLINE_MS, slow);
+  #checkLinearizableRead(node: MonitoredNode, isSlowMotion: boolean): Promise<Failure> {
+    const waitMs = pacedMs(READ_DEADLINE_MS, isSlowMotion);
     return new Promise((resolve) => {
       const finish = (failure: Failure): void => {
         deadline.cancel();
@@ -96,7 +96,7 @@ export class Probes {
       node.readIndex((outcome) => {
         this.#isReading = false;
         const failure = outcome.kind === "ready" ? null : (outcome.message ?? outcome.code);
-        for (const reader of this.#waitingProbes) reader(failure);
+        for (const finishProbe of this.#waitingProbes) finishProbe(failure);
       });
     });
   }

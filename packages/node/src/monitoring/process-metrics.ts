@@ -48,7 +48,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
       ...earliestPerKind(expiringCredentials).map(
         ({ kind, expiresAtMs }) => [{ kind }, expiresAtMs / 1000] as const,
       ),
-      [{ kind: "user" }, access === null ? null : firstUserExpirySeconds(access)],
+      [{ kind: "user" }, access === null ? null : earliestUserExpirySeconds(access)],
     ],
     "kind",
   ],
@@ -70,7 +70,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   ["process_resident_memory_bytes", "Resident memory.", () => process.memoryUsage.rss()],
   ["process_cpu_seconds_total", "User and system CPU time.", cpuSeconds],
   ["process_start_time_seconds", "When the process started.", () => performance.timeOrigin / 1000],
-  ["process_open_fds", "Open file descriptors.", openDescriptors],
+  ["process_open_fds", "Open file descriptors.", openDescriptorCount],
   ["process_max_fds", "The limit on open file descriptors.", (state) => state.descriptorsMax],
 ];
 
@@ -83,13 +83,16 @@ function earliestPerKind(expiring: readonly ExpiringCredential[]): ExpiringCrede
  * The earliest expiry among the users' certificates. Only each user's newest certificate counts,
  * because an older one stays on record after a renewal.
  */
-function firstUserExpirySeconds(access: AccessState): number | null {
-  let firstMs = Infinity;
+function earliestUserExpirySeconds(access: AccessState): number | null {
+  let earliestMs = Infinity;
   for (const { certificates } of access.infoFor(ADMIN_RIGHTS).users) {
     if (certificates.length === 0) continue;
-    firstMs = Math.min(firstMs, Math.max(...certificates.map(({ expiresAtMs }) => expiresAtMs)));
+    earliestMs = Math.min(
+      earliestMs,
+      Math.max(...certificates.map(({ expiresAtMs }) => expiresAtMs)),
+    );
   }
-  return firstMs === Infinity ? null : firstMs / 1000;
+  return earliestMs === Infinity ? null : earliestMs / 1000;
 }
 
 function cpuSeconds(): number {
@@ -101,7 +104,7 @@ function cpuSeconds(): number {
  * The number of open file descriptors, not counting the one that lists them. Null if there is no
  * `/proc`, or the process has run out of descriptors.
  */
-function openDescriptors(): number | null {
+function openDescriptorCount(): number | null {
   try {
     return readdirSync("/proc/self/fd").length - 1;
   } catch {

@@ -16,7 +16,7 @@ export type StateMetric<Source> = readonly [
  * Registers the metrics in `table`. Returns a function that replaces all their samples with values
  * read from `source`, or removes the samples if `source` is null.
  */
-export function registerState<Source>(
+export function registerStateMetrics<Source>(
   { Counter, Gauge }: typeof Prometheus,
   registry: Prometheus.Registry,
   table: readonly StateMetric<Source>[],

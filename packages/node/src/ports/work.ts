@@ -4,7 +4,7 @@
  */
 
 /** The work budget of one event loop iteration: after this much work, a loop yields. About 10 ms. */
-export const TURN_WORK = 200_000;
+export const WORK_BUDGET_PER_TURN = 200_000;
 
 /** A long computation, as a generator that yields wherever the event loop should run. */
 export type Steps<Result = void> = Generator<void, Result, void>;
@@ -19,5 +19,5 @@ export function workOfBytes(bytes: number): number {
  * cannot be counted, only timed. In a simulated run they take no time.
  */
 export function workOfMs(durationMs: number): number {
-  return Math.round((durationMs * TURN_WORK) / 10);
+  return Math.round((durationMs * WORK_BUDGET_PER_TURN) / 10);
 }

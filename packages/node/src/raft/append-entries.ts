@@ -28,7 +28,7 @@ export function handleAppendEntries(state: RaftState, from: NodeId, request: App
   recordLeaderContact(state);
 
   if (!prevEntryMatches(state, request)) {
-    state.sendWhenDurable(from, rejection(state, request), 0);
+    state.sendWhenDurable(from, buildRejection(state, request), 0);
     return;
   }
   storeNewEntries(state, request);
@@ -48,7 +48,7 @@ function isWellFormed(state: RaftState, request: AppendEntries): boolean {
   if (index === 0 && term !== 0) return false;
   for (const entry of request.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;
-    if (!state.configurations.canRead(entry)) return false;
+    if (!state.configurations.canDecode(entry)) return false;
     ({ index, term } = entry);
   }
   return term <= request.term;
@@ -69,12 +69,12 @@ function prevEntryMatches(state: RaftState, request: AppendEntries): boolean {
  */
 function storeNewEntries(state: RaftState, request: AppendEntries): void {
   const { log } = state;
-  const at = request.entries.findIndex(
+  const firstNewOffset = request.entries.findIndex(
     (entry) => entry.index >= log.firstIndex && log.termAt(entry.index) !== entry.term,
   );
-  const first = request.entries[at];
-  if (first === undefined) return;
-  state.replaceEntries(request.entries.slice(at));
+  const firstNewEntry = request.entries[firstNewOffset];
+  if (firstNewEntry === undefined) return;
+  state.replaceEntries(request.entries.slice(firstNewOffset));
 }
 
 /**
@@ -96,9 +96,9 @@ function acknowledge(
     ? Math.min(request.prevLogIndex, state.persistence.durableIndex)
     : lastNewIndex;
   const { log, lastApplied, commitIndex } = state;
-  const isBehind =
+  const hasLargeApplyBacklog =
     lastApplied < commitIndex && log.bytesAfter(lastApplied + 1, commitIndex) > UNAPPLIED_MAX_BYTES;
-  const matchIndex = isBehind ? Math.min(storedIndex, lastApplied) : storedIndex;
+  const matchIndex = hasLargeApplyBacklog ? Math.min(storedIndex, lastApplied) : storedIndex;
   const reply: AppendEntriesReply = {
     type: "AppendEntriesReply",
     term: state.currentTerm,
@@ -116,7 +116,7 @@ function acknowledge(
  * A rejection with a hint of where the logs may match, so that the leader skips a whole term (Raft
  * §5.3).
  */
-function rejection(state: RaftState, request: AppendEntries): AppendEntriesReply {
+function buildRejection(state: RaftState, request: AppendEntries): AppendEntriesReply {
   const { log } = state;
   const isLogTooShort = request.prevLogIndex > log.lastIndex;
   const conflictIndex = isLogTooShort

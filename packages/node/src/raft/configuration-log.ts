@@ -45,7 +45,7 @@ export class ConfigurationLog {
   constructor(codec: ConfigurationCodec, base: IndexedConfiguration, entries: readonly LogEntry[]) {
     this.#codec = codec;
     this.#base = base;
-    for (const entry of entries) this.appended(entry);
+    for (const entry of entries) this.onAppended(entry);
   }
 
   /** The configuration in force. */
@@ -63,7 +63,7 @@ export class ConfigurationLog {
    * configuration that contains it is at or below `commitIndex`, or was followed by another
    * configuration.
    */
-  originAt(commitIndex: LogIndex): Origin | null {
+  committedOriginAt(commitIndex: LogIndex): Origin | null {
     return this.at(commitIndex).configuration.origin ?? this.#committedOrigin;
   }
 
@@ -74,13 +74,13 @@ export class ConfigurationLog {
   }
 
   /** The configurations that may be in force in the cluster, given that `index` is committed. */
-  since(index: LogIndex): Configuration[] {
+  possiblyInForceSince(index: LogIndex): Configuration[] {
     const later = this.#logConfigurations.filter((entry) => entry.index > index);
     return [this.at(index), ...later].map(({ configuration }) => configuration);
   }
 
   /** Call for each entry that is appended to the log. */
-  appended(entry: LogEntry): void {
+  onAppended(entry: LogEntry): void {
     if (entry.kind !== "configuration" || entry.index <= this.#base.index) return;
     const configuration = this.#codec.decode(entry.data);
     this.#committedOrigin ??= this.current.origin ?? null;
@@ -88,7 +88,7 @@ export class ConfigurationLog {
   }
 
   /** False for a configuration entry that cannot be decoded. */
-  canRead(entry: LogEntry): boolean {
+  canDecode(entry: LogEntry): boolean {
     if (entry.kind !== "configuration") return true;
     try {
       this.#codec.decode(entry.data);
@@ -99,7 +99,7 @@ export class ConfigurationLog {
   }
 
   /** Whether `configuration` can be encoded and decoded again. */
-  canHold(configuration: Configuration): boolean {
+  isEncodable(configuration: Configuration): boolean {
     try {
       this.#codec.decode(this.#codec.encode(configuration));
       return true;
@@ -114,12 +114,12 @@ export class ConfigurationLog {
   }
 
   /** The log was truncated from `index` onwards. */
-  cutFrom(index: LogIndex): void {
+  truncateFrom(index: LogIndex): void {
     this.#logConfigurations = this.#logConfigurations.filter((entry) => entry.index < index);
   }
 
   /** A snapshot at `lastIncludedIndex` contains `base`, so earlier configurations are dropped. */
-  startAt(base: IndexedConfiguration, lastIncludedIndex: LogIndex): void {
+  rebaseOnSnapshot(base: IndexedConfiguration, lastIncludedIndex: LogIndex): void {
     this.#base = base;
     this.#logConfigurations = this.#logConfigurations.filter(
       (entry) => entry.index > lastIncludedIndex,

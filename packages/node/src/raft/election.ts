@@ -148,8 +148,8 @@ export function handleRequestVoteReply(
  */
 function shortenRetryTimeout(state: RaftState): void {
   if (state.hurriedElections === 0 || [...state.votes.values()].includes(false)) return;
-  const slowness = Math.max(1, Math.ceil(state.electionElapsedTicks / FAST_REPLY_TICKS));
-  const ticks = Math.max(state.electionElapsedTicks + 1, slowness * drawShortTimeout(state));
+  const slowdownFactor = Math.max(1, Math.ceil(state.electionElapsedTicks / FAST_REPLY_TICKS));
+  const ticks = Math.max(state.electionElapsedTicks + 1, slowdownFactor * drawShortTimeout(state));
   state.electionTimeoutTicks = Math.min(state.electionTimeoutTicks, ticks);
 }
 
@@ -186,12 +186,12 @@ export function expediteElection(state: RaftState, peer: NodeId): void {
   becomeFollower(state, null);
   state.leaderSilenceTicks = state.config.electionTicks;
   state.hurriedElections = SHORT_TIMEOUT_ELECTIONS;
-  const rank = allVoters(state.configuration)
+  const campaignOrder = allVoters(state.configuration)
     .filter((id) => id !== peer)
     .indexOf(state.nodeId);
-  if (rank > 0) {
+  if (campaignOrder > 0) {
     state.electionElapsedTicks = 0;
-    state.electionTimeoutTicks = 1 + 2 * rank + state.random.below(2);
+    state.electionTimeoutTicks = 1 + 2 * campaignOrder + state.random.below(2);
   } else {
     startImmediatePreVote(state);
   }
@@ -240,7 +240,7 @@ function decideElection(state: RaftState): void {
     becomeLeader(state);
     // Committing this no-op also commits the entries of earlier terms, and reads wait for it (Raft
     // §5.4.2, Diss. §6.4).
-    state.appendOwn("noop", new Uint8Array(0));
+    state.appendAsLeader("noop", new Uint8Array(0));
   } else if (isElectionLost(state)) {
     stopCampaign(state, "votesLost");
   }

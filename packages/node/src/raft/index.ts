@@ -32,6 +32,6 @@ export { isAsUpToDate } from "./raft-log.ts";
 export { addWaiting } from "./outbox.ts";
 export type { CoreImage } from "./core-image.ts";
 export type { ExpiryResult } from "./election.ts";
-export { TRAILING_MAX_BYTES } from "./install-snapshot.ts";
+export { TRAILING_ENTRIES_MAX_BYTES } from "./install-snapshot.ts";
 export { UNAPPLIED_MAX_BYTES } from "./append-entries.ts";
 export { entrySizeBytes } from "./raft-log.ts";

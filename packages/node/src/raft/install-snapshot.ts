@@ -12,7 +12,7 @@ import { becomeFollower, recordLeaderContact, isPlausibleLeader } from "./raft-s
  * They take memory at every member, so a follower that is further behind is sent the snapshot
  * instead.
  */
-export const TRAILING_MAX_BYTES: number = 16 * 1024 * 1024;
+export const TRAILING_ENTRIES_MAX_BYTES: number = 16 * 1024 * 1024;
 
 /**
  * Receiver side of InstallSnapshot (Raft Figure 13). Chunks are passed to the driver, which stores
@@ -73,17 +73,20 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
     state.observer?.changes("mayNotCampaign");
     becomeFollower(state, null);
   }
-  state.outbox.dropAcknowledgements(1, state.persistence.handedSequence);
+  state.outbox.dropAcksOfTruncatedEntries(1, state.persistence.lastSubmittedSequence);
   state.log.startAfter(beforeFirst);
-  state.persistence.logStartedAfter(lastIncludedIndex);
-  state.persistence.switchTo({ point, beforeFirst, keepsLog: false });
-  state.configurations.cutFrom(1);
-  state.configurations.startAt({ index: configurationIndex, configuration }, lastIncludedIndex);
+  state.persistence.logResetAfter(lastIncludedIndex);
+  state.persistence.queueSnapshotSwitch({ point, beforeFirst, keepsLog: false });
+  state.configurations.truncateFrom(1);
+  state.configurations.rebaseOnSnapshot(
+    { index: configurationIndex, configuration },
+    lastIncludedIndex,
+  );
   state.snapshot = point;
   state.commitIndex = lastIncludedIndex;
   state.lastApplied = lastIncludedIndex;
   state.outbox.installed = point;
-  state.liftVoteFloor();
+  state.clearVoteFloorIfCaughtUp();
   acknowledgeInstalled(state, from, message);
   return true;
 }
@@ -112,25 +115,32 @@ export function compactLog(
     configuration,
     configurationIndex,
   };
-  const compactableUpTo = state.log.trailingFrom(
+  const compactableUpTo = state.log.compactableUpTo(
     index,
     keepsTrailing ? state.config.trailingEntries : 0,
-    TRAILING_MAX_BYTES,
+    TRAILING_ENTRIES_MAX_BYTES,
   );
-  const keepFrom = Math.min(compactableUpTo, state.persistence.durableIndex);
-  state.log.compactTo(Math.max(keepFrom, state.log.beforeFirst.index));
-  state.persistence.switchTo({ point, beforeFirst: state.log.beforeFirst, keepsLog: true });
-  state.configurations.startAt({ index: configurationIndex, configuration }, index);
+  const compactUpTo = Math.min(compactableUpTo, state.persistence.durableIndex);
+  state.log.compactTo(Math.max(compactUpTo, state.log.beforeFirst.index));
+  state.persistence.queueSnapshotSwitch({
+    point,
+    beforeFirst: state.log.beforeFirst,
+    keepsLog: true,
+  });
+  state.configurations.rebaseOnSnapshot({ index: configurationIndex, configuration }, index);
   state.snapshot = point;
   return point;
 }
 
 /** Whether the entry at `index` is applied, and too old to be a trailing entry. Takes constant time. */
-export function wouldCompact({ log, lastApplied, config }: RaftState, index: LogIndex): boolean {
+export function isEntryCompactable(
+  { log, lastApplied, config }: RaftState,
+  index: LogIndex,
+): boolean {
   const entry = log.entryAt(index);
   if (entry === null || index > lastApplied) return false;
   const bytes = entrySizeBytes(entry) + log.bytesAfter(index, lastApplied);
-  return lastApplied - index >= config.trailingEntries || bytes > TRAILING_MAX_BYTES;
+  return lastApplied - index >= config.trailingEntries || bytes > TRAILING_ENTRIES_MAX_BYTES;
 }
 
 /** Leader side: a follower reports its progress with a snapshot. */

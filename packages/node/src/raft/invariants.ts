@@ -3,18 +3,18 @@ import { isVoter } from "./quorum.ts";
 import type { PeerView, RaftCore, RaftView } from "./raft-core.ts";
 
 /** Number of entries at the end of the log that are checked after a step. */
-const TAIL_ENTRIES = 16;
+const CHECKED_TAIL_ENTRIES = 16;
 
 /**
  * Checks the invariants that hold between any two steps, and throws an InvariantError otherwise.
  * Pass `view` if the core's current view is at hand.
  */
 export function checkState(core: RaftCore, view: RaftView = core.view()): void {
-  checkOrder(view);
+  checkIndexAndTermOrder(view);
   checkRole(view);
   checkMembers(view);
   for (const peer of view.peers) checkPeer(view, peer);
-  checkTail(core, view);
+  checkLogTail(core, view);
 }
 
 /**
@@ -28,8 +28,8 @@ export function checkTransition(before: RaftView, after: RaftView): void {
   assert(after.lastApplied >= before.lastApplied, "lastApplied decreased (Raft Figure 2)");
   assert(after.firstLogIndex >= before.firstLogIndex, "firstLogIndex decreased (Raft §7)");
   assert(after.snapshotIndex >= before.snapshotIndex, "snapshotIndex decreased (Raft §7)");
-  const hasNoNewFloor = before.voteFloor !== null || after.voteFloor === null;
-  assert(hasNoNewFloor, "a vote floor was set after startup");
+  const hasNoNewVoteFloor = before.voteFloor !== null || after.voteFloor === null;
+  assert(hasNoNewVoteFloor, "a vote floor was set after startup");
   checkMembersTransition(before, after);
   if (after.currentTerm === before.currentTerm) checkSameTerm(before, after);
   if (after.lastLogIndex < before.lastLogIndex) {
@@ -67,10 +67,10 @@ function checkMembersTransition(before: RaftView, after: RaftView): void {
   if (before.configurationIndex > before.commitIndex) return;
   const keepsConfiguration = after.configurationIndex >= before.configurationIndex;
   assert(keepsConfiguration, "a committed configuration was rolled back (Raft §6)");
-  const hasRejoined = before.configuration.retired.some(
+  const hasLostRetiredId = before.configuration.retired.some(
     (id) => !after.configuration.retired.includes(id),
   );
-  assert(!hasRejoined, "a removed server's id is no longer retired");
+  assert(!hasLostRetiredId, "a removed server's id is no longer retired");
 }
 
 /** Checks that the member lists are consistent. `staging` lists the learners that await promotion. */
@@ -79,13 +79,13 @@ function checkMembers(view: RaftView): void {
   assert(view.configurationIndex <= view.lastLogIndex, "configurationIndex exceeds lastLogIndex");
   assert(!learners.some((id) => isVoter(view.configuration, id)), "a learner is also a voter");
   assert(!staging.some((id) => !learners.includes(id)), "a staging member is not a learner");
-  const hasRejoined = retired.some((id) =>
+  const hasRetiredMember = retired.some((id) =>
     [voters, votersOutgoing, learners].some((members) => members.includes(id)),
   );
-  assert(!hasRejoined, "a retired id is a member");
+  assert(!hasRetiredMember, "a retired id is a member");
 }
 
-function checkOrder(view: RaftView): void {
+function checkIndexAndTermOrder(view: RaftView): void {
   assert(view.firstLogIndex <= view.lastLogIndex + 1, "firstLogIndex exceeds lastLogIndex + 1");
   assert(view.lastApplied <= view.commitIndex, "lastApplied exceeds commitIndex (Raft §5.3)");
   assert(view.commitIndex <= view.lastLogIndex, "commitIndex exceeds lastLogIndex (Raft §5.3)");
@@ -101,8 +101,11 @@ function checkOrder(view: RaftView): void {
 function checkRole(view: RaftView): void {
   const isCampaigning = view.role === "candidate" || view.role === "preCandidate";
   assert(isCampaigning === (view.votesGranted !== null), "votesGranted does not match the role");
-  const obeysFloor = view.voteFloor === null || view.role === "follower";
-  assert(obeysFloor, "a server that may have lost acknowledged entries is not a follower");
+  const isFollowerIfLogDamaged = view.voteFloor === null || view.role === "follower";
+  assert(
+    isFollowerIfLogDamaged,
+    "a server that may have lost acknowledged entries is not a follower",
+  );
   if (isCampaigning) assert(view.leaderId === null, "a campaigning server has a leaderId");
   if (view.role === "candidate") {
     assert(view.votedFor !== null, "a candidate has not voted for itself");
@@ -125,8 +128,8 @@ function checkPeer(view: RaftView, peer: PeerView): void {
   }
 }
 
-function checkTail(core: RaftCore, view: RaftView): void {
-  const fromIndex = Math.max(view.firstLogIndex, view.lastLogIndex - TAIL_ENTRIES);
+function checkLogTail(core: RaftCore, view: RaftView): void {
+  const fromIndex = Math.max(view.firstLogIndex, view.lastLogIndex - CHECKED_TAIL_ENTRIES);
   let termBefore = core.termAt(fromIndex - 1) ?? 0;
   for (let index = fromIndex; index <= view.lastLogIndex; index += 1) {
     const entry = core.entryAt(index);

@@ -8,7 +8,7 @@ import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 import { abortReads, becomeFollower } from "./raft-state.ts";
 import { confirmReads, tickWaitingReads } from "./read-index.ts";
-import { sendHeartbeat, tickAnnouncements } from "./replication.ts";
+import { sendHeartbeat, tickCommitAnnouncements } from "./replication.ts";
 
 /** One tick of a leader: the quorum check, timeouts and heartbeats. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
@@ -25,7 +25,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   tickTransfer(state, leader);
   tickMembers(state, leader);
   tickWaitingReads(state, leader);
-  tickAnnouncements(state, leader);
+  tickCommitAnnouncements(state, leader);
   leader.heartbeatElapsedTicks += 1;
   const isHeartbeatDue = leader.heartbeatElapsedTicks >= state.config.heartbeatTicks;
   if (isHeartbeatDue) {
@@ -38,7 +38,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
     progress.confirmedLastReads = false;
     if (lacksMajority && areHeartbeatsPaused(state, progress)) continue;
-    if (isHeartbeatDue || needsUpdate(state, leader, progress)) {
+    if (isHeartbeatDue || needsEarlyHeartbeat(state, leader, progress)) {
       sendHeartbeat(state, leader, progress);
     }
   }
@@ -76,7 +76,11 @@ function areHeartbeatsPaused(
  * Whether the follower has not been sent the latest commit index, or the heartbeat round that
  * pending reads wait for. Either is sent within a tick.
  */
-export function needsUpdate(state: RaftState, leader: LeaderState, progress: Progress): boolean {
+export function needsEarlyHeartbeat(
+  state: RaftState,
+  leader: LeaderState,
+  progress: Progress,
+): boolean {
   const awaitedRound = leader.roundInFlight?.round ?? 0;
   return progress.sentCommit < state.commitIndex || progress.sentRound < awaitedRound;
 }
@@ -230,9 +234,15 @@ function isStaleRejection(progress: Progress, reply: AppendEntriesReply): boolea
 function nextIndexAfterRejection(state: RaftState, reply: AppendEntriesReply): LogIndex {
   const { conflictTerm, conflictIndex, prevLogIndex } = reply;
   const ownTerm = state.log.termAt(prevLogIndex) ?? 0;
-  const lastOfTerm =
+  const lastIndexOfConflictTerm =
     conflictTerm !== null && conflictTerm < ownTerm
       ? state.log.lastIndexOfTerm(conflictTerm)
       : null;
-  return Math.max(1, Math.min(lastOfTerm === null ? conflictIndex : lastOfTerm + 1, prevLogIndex));
+  return Math.max(
+    1,
+    Math.min(
+      lastIndexOfConflictTerm === null ? conflictIndex : lastIndexOfConflictTerm + 1,
+      prevLogIndex,
+    ),
+  );
 }

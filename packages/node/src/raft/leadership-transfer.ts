@@ -79,11 +79,11 @@ export function tickTransfer(state: RaftState, leader: LeaderState): void {
  * voter has every committed entry, it takes the voter with the highest `matchIndex`.
  */
 function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
-  const active = [...leader.progress.values()]
+  const activeVoters = [...leader.progress.values()]
     .filter((one) => one.wasHeardWithin(state.config.electionTicks))
     .filter(({ id }) => state.configuration.voters.includes(id))
     .sort((one, other) => other.matchIndex - one.matchIndex);
-  const [best = active[0]] = active
+  const [best = activeVoters[0]] = activeVoters
     .filter(({ matchIndex }) => matchIndex >= state.commitIndex)
     .sort((one, other) => one.vainTransfers - other.vainTransfers);
   return best?.id ?? null;

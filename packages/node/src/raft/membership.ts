@@ -15,7 +15,7 @@ const CATCH_UP_ROUNDS_MAX = 10;
  * A staging learner's promotion is cancelled if it does not reply for this many election timeouts.
  * Its address may be wrong.
  */
-const CATCH_UP_SILENCE_ELECTIONS = 20;
+const SILENT_ELECTION_TIMEOUTS_MAX = 20;
 
 /** The desired members. The rest of a {@link Configuration} follows from the current one. */
 export interface ConfigurationTarget {
@@ -83,8 +83,10 @@ export function changeMembers(
   if (refusal !== null) return refusal;
   const { configuration } = state;
   const changesVoters = !sameIds(target.voters, configuration.voters);
-  const next = changesVoters ? enterJoint(configuration, target) : nonJoint(configuration, target);
-  if (!state.configurations.canHold(next)) {
+  const next = changesVoters
+    ? jointConfiguration(configuration, target)
+    : nonJointConfiguration(configuration, target);
+  if (!state.configurations.isEncodable(next)) {
     return { kind: "refused", code: "invalid", reason: "an id or an address is not well-formed" };
   }
   return { kind: "accepted", ...appendConfiguration(state, leader, next) };
@@ -119,7 +121,7 @@ export function actOnCommittedConfiguration(state: RaftState): void {
   const { leader, configuration, configurations } = state;
   if (leader === null || configurations.currentIndex > state.commitIndex) return;
   if (configuration.votersOutgoing.length > 0) {
-    appendConfiguration(state, leader, nonJoint(configuration, configuration));
+    appendConfiguration(state, leader, nonJointConfiguration(configuration, configuration));
   } else if (!isVoter(configuration, state.nodeId)) {
     state.observer?.changes("notVoter");
     handOverOnRetirement(state, leader);
@@ -131,7 +133,7 @@ export function actOnCommittedConfiguration(state: RaftState): void {
 export function tickMembers(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
     if (progress.departedTicks !== null) tickRemovedMember(state, leader, progress);
-    else if (state.configuration.staging.includes(progress.id)) tickStaging(state, progress);
+    else if (state.configuration.staging.includes(progress.id)) tickStagingLearner(state, progress);
     else progress.endCatchUp();
   }
 }
@@ -207,31 +209,31 @@ function checkTargetQuorum(
   const { electionTicks } = state.config;
   const isRecentlyActive = (id: NodeId): boolean =>
     leader.progress.get(id)?.wasHeardWithin(electionTicks) === true;
-  const silent = target.voters.filter((id) => {
+  const silentVoters = target.voters.filter((id) => {
     const hasAnswered = leader.progress.get(id)?.hasAnswered === true;
     return id !== state.nodeId && !(hasAnswered && isRecentlyActive(id));
   });
-  const live = target.voters.length - silent.length;
+  const liveCount = target.voters.length - silentVoters.length;
   const needed = majorityOf(target.voters.length);
-  if (live >= needed) return null;
-  const awaitingFirstReply = silent.filter(isRecentlyActive);
-  if (live + awaitingFirstReply.length >= needed) {
+  if (liveCount >= needed) return null;
+  const awaitingFirstReply = silentVoters.filter(isRecentlyActive);
+  if (liveCount + awaitingFirstReply.length >= needed) {
     // A leader this new cannot know yet which voters have failed.
     const reason = `${awaitingFirstReply.join(", ")} has not replied to this leader yet`;
     return { kind: "refused", code: "notReady", reason };
   }
   const reason =
-    `only ${live} of the ${target.voters.length} new voters are reachable, and ${needed} are needed; ` +
-    `silent: ${silent.join(", ")}`;
+    `only ${liveCount} of the ${target.voters.length} new voters are reachable, and ${needed} are needed; ` +
+    `silent: ${silentVoters.join(", ")}`;
   return { kind: "refused", code: "quorumAtRisk", reason };
 }
 
-function enterJoint(current: Configuration, target: ConfigurationTarget): Configuration {
+function jointConfiguration(current: Configuration, target: ConfigurationTarget): Configuration {
   return nextConfiguration(current, target, current.voters);
 }
 
 /** The configuration of `target` alone, not joint. */
-function nonJoint(current: Configuration, target: ConfigurationTarget): Configuration {
+function nonJointConfiguration(current: Configuration, target: ConfigurationTarget): Configuration {
   return nextConfiguration(current, target, []);
 }
 
@@ -257,7 +259,7 @@ function nextConfiguration(
       byId,
     ),
     retired: [...new Set([...current.retired, ...removed])].toSorted(),
-    ...(origin === undefined ? {} : { origin: withFoundersIn(origin, members) }),
+    ...(origin === undefined ? {} : { origin: withoutRemovedFounders(origin, members) }),
     ...(confirmed.length === 0 ? {} : { confirmed: confirmed.toSorted() }),
   };
 }
@@ -266,7 +268,7 @@ function nextConfiguration(
  * Drops removed members from the origin's founders (the members when the origin was set). They
  * never return, so their data directory ids are no longer needed.
  */
-function withFoundersIn(origin: Origin, members: ReadonlySet<NodeId>): Origin {
+function withoutRemovedFounders(origin: Origin, members: ReadonlySet<NodeId>): Origin {
   return { ...origin, founders: origin.founders.filter((founder) => members.has(founder.id)) };
 }
 
@@ -276,7 +278,7 @@ function appendConfiguration(
   configuration: Configuration,
 ): { index: LogIndex; term: Term } {
   const data = state.configurations.encode(configuration);
-  const { index, term } = state.appendOwn("configuration", data);
+  const { index, term } = state.appendAsLeader("configuration", data);
   syncProgress(state, leader);
   return { index, term };
 }
@@ -287,7 +289,7 @@ function appendConfiguration(
  * promote the learner, and resets the round count. The reset matters if another membership change
  * blocks the promotion: the learner would otherwise reach `CATCH_UP_ROUNDS_MAX` just by waiting.
  */
-function tickStaging(state: RaftState, progress: Progress): void {
+function tickStagingLearner(state: RaftState, progress: Progress): void {
   const { catchUp } = progress;
   const { electionTicks } = state.config;
   catchUp.elapsedTicks += 1;
@@ -297,11 +299,11 @@ function tickStaging(state: RaftState, progress: Progress): void {
       promote(state, progress.id);
       progress.endCatchUp();
     } else if (catchUp.rounds >= CATCH_UP_ROUNDS_MAX) {
-      unstage(state, progress.id);
+      cancelPromotion(state, progress.id);
     }
     progress.startCatchUpRound(state.log.lastIndex);
-  } else if (progress.silentTicks >= CATCH_UP_SILENCE_ELECTIONS * electionTicks) {
-    unstage(state, progress.id);
+  } else if (progress.silentTicks >= SILENT_ELECTION_TIMEOUTS_MAX * electionTicks) {
+    cancelPromotion(state, progress.id);
   }
 }
 
@@ -324,7 +326,7 @@ function promote(state: RaftState, id: NodeId): void {
  * Cancels a learner's automatic promotion. An operator can promote it after finding out why it was
  * slow or unresponsive.
  */
-function unstage(state: RaftState, id: NodeId): void {
+function cancelPromotion(state: RaftState, id: NodeId): void {
   const { voters, learners, staging, addresses } = state.configuration;
   const target = {
     voters,

@@ -67,7 +67,7 @@ export class Outbox {
    * truncated entries and its write batch has not been submitted yet, because those entries will
    * never reach the disk.
    */
-  dropAcknowledgements(index: LogIndex, submittedSequence: number): void {
+  dropAcksOfTruncatedEntries(index: LogIndex, submittedSequence: number): void {
     this.deferred = this.deferred.filter(
       ({ afterSequence, message }) =>
         afterSequence <= submittedSequence ||

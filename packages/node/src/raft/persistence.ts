@@ -64,7 +64,7 @@ export class Persistence {
   }
 
   /** The sequence of the newest batch that was submitted to the driver; 0 before the first. */
-  get handedSequence(): number {
+  get lastSubmittedSequence(): number {
     return this.#nextSequence - 1;
   }
 
@@ -91,13 +91,13 @@ export class Persistence {
    * Makes the next batch switch to `snapshot`. This replaces any earlier switch that was not
    * submitted to the driver yet.
    */
-  switchTo(snapshot: SnapshotSwitch): void {
+  queueSnapshotSwitch(snapshot: SnapshotSwitch): void {
     const dropsLog = !snapshot.keepsLog || this.#pendingSnapshotSwitch?.keepsLog === false;
     this.#pendingSnapshotSwitch = { ...snapshot, keepsLog: !dropsLog };
   }
 
   /** The whole log was discarded, so everything after `lastIncludedIndex` is new. */
-  logStartedAfter(lastIncludedIndex: LogIndex): void {
+  logResetAfter(lastIncludedIndex: LogIndex): void {
     this.logChangedFrom(1);
     this.#firstUnsubmittedIndex = lastIncludedIndex + 1;
   }
@@ -124,25 +124,25 @@ export class Persistence {
    * The sequence number of the batch that a message must wait for, if it needs `hardState` and the
    * log up to `index` to be durable. 0 if both already are.
    */
-  sequenceFor(hardState: HardState, index: LogIndex): number {
+  requiredBatchSequence(hardState: HardState, index: LogIndex): number {
     return Math.max(this.#sequenceForHardState(hardState), this.#sequenceForIndex(index));
   }
 
-  /** Whether {@link take} would give a batch. */
-  isReady(hardState: HardState, log: RaftLog): boolean {
+  /** Whether {@link takeBatch} would give a batch. */
+  hasBatchReady(hardState: HardState, log: RaftLog): boolean {
     if (this.#inFlight !== null) return false;
     return (
       this.#firstUnsubmittedIndex <= log.lastIndex ||
       this.#pendingSnapshotSwitch !== null ||
       this.#clearsVoteFloor ||
-      this.#mustWrite(hardState)
+      this.#mustWriteHardState(hardState)
     );
   }
 
   /** Returns the next batch to write, or null if one is in flight or nothing has changed. */
-  take(hardState: HardState, log: RaftLog): PersistBatch | null {
-    if (!this.isReady(hardState, log)) return null;
-    const writesHardState = this.#mustWrite(hardState);
+  takeBatch(hardState: HardState, log: RaftLog): PersistBatch | null {
+    if (!this.hasBatchReady(hardState, log)) return null;
+    const writesHardState = this.#mustWriteHardState(hardState);
     const batch: PersistBatch = {
       sequence: this.#nextSequence,
       hardState: writesHardState ? hardState : null,
@@ -168,17 +168,17 @@ export class Persistence {
   }
 
   /**
-   * Like {@link take}, but for shutdown: a new commit index is written at once, without waiting for
-   * {@link COMMIT_INDEX_LAG_TICKS}.
+   * Like {@link takeBatch}, but for shutdown: a new commit index is written at once, without
+   * waiting for {@link COMMIT_INDEX_LAG_TICKS}.
    */
-  takeLast(hardState: HardState, log: RaftLog): PersistBatch | null {
-    const isBehind = hardState.commitIndex > this.#submittedHardState.commitIndex;
-    if (isBehind) this.#commitIndexLagTicks = COMMIT_INDEX_LAG_TICKS;
-    return this.take(hardState, log);
+  takeBatchForShutdown(hardState: HardState, log: RaftLog): PersistBatch | null {
+    const hasUnwrittenCommitIndex = hardState.commitIndex > this.#submittedHardState.commitIndex;
+    if (hasUnwrittenCommitIndex) this.#commitIndexLagTicks = COMMIT_INDEX_LAG_TICKS;
+    return this.takeBatch(hardState, log);
   }
 
   /** The batch in flight is durable. */
-  persisted(sequence: number): void {
+  markPersisted(sequence: number): void {
     const batch = this.#inFlight;
     assert(batch !== null, `batch ${sequence} is durable, none is in flight`);
     assert(batch.sequence === sequence, `batch ${sequence} is durable, not ${batch.sequence}`);
@@ -216,7 +216,7 @@ export class Persistence {
     this.#clearsVoteFloor = image.clearsVoteFloor;
   }
 
-  #mustWrite(hardState: HardState): boolean {
+  #mustWriteHardState(hardState: HardState): boolean {
     const isCommitIndexDue = this.#commitIndexLagTicks >= COMMIT_INDEX_LAG_TICKS;
     return isCommitIndexDue || termOrVoteDiffers(hardState, this.#submittedHardState);
   }

@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId } from "@quorate/wire";
 import { assert } from "./assert.ts";
 
-interface InFlight {
+interface InFlightMessage {
   readonly lastIndex: LogIndex;
   readonly bytes: number;
 }
@@ -24,7 +24,7 @@ export interface ProgressImage {
    * names only some.
    */
   readonly plain: Pick<Progress, "id" | "nextIndex" | "ackedRound">;
-  readonly inFlight: readonly InFlight[];
+  readonly inFlight: readonly InFlightMessage[];
 }
 
 /**
@@ -81,7 +81,7 @@ export class Progress {
   vainTransfers = 0;
   /** Ticks since the follower was removed from the configuration; null while it is a member. */
   departedTicks: number | null = null;
-  #inFlight: InFlight[] = [];
+  #inFlight: InFlightMessage[] = [];
   #inFlightBytes = 0;
 
   constructor(id: NodeId, nextIndex: LogIndex) {
@@ -166,12 +166,12 @@ export class Progress {
 
   /**
    * The follower's log matches the leader's: on disk up to `matchIndex`, and at least in memory up
-   * to `agreedIndex`.
+   * to `inMemoryMatchIndex`.
    */
-  matched(matchIndex: LogIndex, agreedIndex: LogIndex): void {
+  matched(matchIndex: LogIndex, inMemoryMatchIndex: LogIndex): void {
     this.#raiseMatch(matchIndex);
     if (this.state === "probe") {
-      this.nextIndex = Math.max(this.matchIndex, agreedIndex) + 1;
+      this.nextIndex = Math.max(this.matchIndex, inMemoryMatchIndex) + 1;
       this.state = "replicate";
       this.probeSent = false;
     }

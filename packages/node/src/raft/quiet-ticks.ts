@@ -1,4 +1,4 @@
-import { needsUpdate } from "./leader.ts";
+import { needsEarlyHeartbeat } from "./leader.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 
 /**
@@ -32,7 +32,7 @@ function leaderTicks(state: RaftState, leader: LeaderState): number {
   if (state.commitIndex < state.log.lastIndex) return 0;
   let ticks = config.heartbeatTicks - leader.heartbeatElapsedTicks - 1;
   for (const progress of leader.progress.values()) {
-    if (progress.departedTicks !== null || needsUpdate(state, leader, progress)) return 0;
+    if (progress.departedTicks !== null || needsEarlyHeartbeat(state, leader, progress)) return 0;
     // Skip a follower that has already timed out, because its further silence changes nothing.
     if (!progress.wasHeardWithin(config.electionTicks)) continue;
     ticks = Math.min(ticks, ticksBelowHalfTimeout(state, progress.silentTicks));

@@ -28,13 +28,17 @@ export function allMembers(configuration: Configuration): readonly NodeId[] {
 }
 
 /**
- * Whether `holds` is true for a majority of the voters. A joint configuration needs a majority of
+ * Whether `predicate` is true for a majority of the voters. A joint configuration needs a majority of
  * both the old and the new voters (Raft §6).
  */
-export function hasQuorum(configuration: Configuration, holds: (id: NodeId) => boolean): boolean {
+export function hasQuorum(
+  configuration: Configuration,
+  predicate: (id: NodeId) => boolean,
+): boolean {
   return (
-    hasMajority(configuration.voters, holds) &&
-    (configuration.votersOutgoing.length === 0 || hasMajority(configuration.votersOutgoing, holds))
+    hasMajority(configuration.voters, predicate) &&
+    (configuration.votersOutgoing.length === 0 ||
+      hasMajority(configuration.votersOutgoing, predicate))
   );
 }
 
@@ -46,14 +50,14 @@ export function quorumValue(
   configuration: Configuration,
   valueFor: (id: NodeId) => number,
 ): number {
-  const current = majorityValue(configuration.voters, valueFor);
-  if (configuration.votersOutgoing.length === 0) return current;
-  return Math.min(current, majorityValue(configuration.votersOutgoing, valueFor));
+  const newVotersValue = majorityValue(configuration.voters, valueFor);
+  if (configuration.votersOutgoing.length === 0) return newVotersValue;
+  return Math.min(newVotersValue, majorityValue(configuration.votersOutgoing, valueFor));
 }
 
-function hasMajority(voters: readonly NodeId[], holds: (id: NodeId) => boolean): boolean {
+function hasMajority(voters: readonly NodeId[], predicate: (id: NodeId) => boolean): boolean {
   let count = 0;
-  for (const id of voters) if (holds(id)) count += 1;
+  for (const id of voters) if (predicate(id)) count += 1;
   return count >= majorityOf(voters.length);
 }
 

@@ -24,7 +24,12 @@ import {
   tickElection,
   withdraw,
 } from "./election.ts";
-import { acknowledgeChunk, compactLog, installSnapshot, wouldCompact } from "./install-snapshot.ts";
+import {
+  acknowledgeChunk,
+  compactLog,
+  installSnapshot,
+  isEntryCompactable,
+} from "./install-snapshot.ts";
 import {
   advanceCommitIndex,
   deferFollowerTimeout,
@@ -188,7 +193,7 @@ export class RaftCore implements LiveView {
 
   /** The same as `count` calls of {@link tick}. A trace marks these ticks as delivered late. */
   passQuietTicks(count: number): void {
-    for (let given = 0; given < count; given++) this.tick();
+    for (let ticksDone = 0; ticksDone < count; ticksDone++) this.tick();
   }
 
   /**
@@ -216,7 +221,7 @@ export class RaftCore implements LiveView {
     if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };
     if (leader.transfer !== null) return { kind: "transferring", target: leader.transfer.target };
     if (leader.uncommittedBytes >= state.config.uncommittedMaxBytes) return { kind: "overloaded" };
-    const entry = state.appendOwn("command", data);
+    const entry = state.appendAsLeader("command", data);
     leader.uncommittedBytes += entrySizeBytes(entry);
     return { kind: "accepted", index: entry.index, term: entry.term };
   }
@@ -257,7 +262,7 @@ export class RaftCore implements LiveView {
 
   /** Whether a snapshot of the applied state would discard the entry at `index`. */
   wouldCompact(index: LogIndex): boolean {
-    return wouldCompact(this.#state, index);
+    return isEntryCompactable(this.#state, index);
   }
 
   /**
@@ -328,7 +333,7 @@ export class RaftCore implements LiveView {
   /** Reports that the {@link PersistBatch} with this sequence number is durable. */
   persisted(sequence: number): void {
     const state = this.#state;
-    state.persistence.persisted(sequence);
+    state.persistence.markPersisted(sequence);
     countOwnVote(state);
     advanceCommitIndex(state);
   }
@@ -338,9 +343,9 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     this.#buildLeaderMessages();
     return (
-      !state.outbox.isEmpty(state.persistence.handedSequence) ||
+      !state.outbox.isEmpty(state.persistence.lastSubmittedSequence) ||
       (state.lastApplied < state.commitIndex && !state.applyingIsPaused) ||
-      state.persistence.isReady(state.hardState(), state.log)
+      state.persistence.hasBatchReady(state.hardState(), state.log)
     );
   }
 
@@ -349,11 +354,11 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     this.#buildLeaderMessages();
     const { outbox } = state;
-    const persist = state.persistence.take(state.hardState(), state.log);
+    const persist = state.persistence.takeBatch(state.hardState(), state.log);
     const committedEntries = this.#takeCommitted();
     const output: Output = {
       messages: outbox.messages,
-      messagesAfterPersist: outbox.takeDeferred(state.persistence.handedSequence),
+      messagesAfterPersist: outbox.takeDeferred(state.persistence.lastSubmittedSequence),
       persist,
       committedEntries,
       readStates: outbox.readStates,
@@ -374,7 +379,7 @@ export class RaftCore implements LiveView {
    */
   takeLastBatch(): PersistBatch | null {
     const state = this.#state;
-    return state.persistence.takeLast(state.hardState(), state.log);
+    return state.persistence.takeBatchForShutdown(state.hardState(), state.log);
   }
 
   get role(): Role {
@@ -434,7 +439,7 @@ export class RaftCore implements LiveView {
       durableIndex: state.persistence.durableIndex,
       configuration: state.configuration,
       configurationIndex: state.configurations.currentIndex,
-      origin: state.configurations.originAt(state.commitIndex),
+      origin: state.configurations.committedOriginAt(state.commitIndex),
       snapshotIndex: state.snapshot.lastIncludedIndex,
       isStalled: state.isStalled,
       voteFloor: state.voteFloor,
@@ -567,7 +572,11 @@ export class RaftCore implements LiveView {
     const isBlocked = state.applyingIsPaused || state.outbox.installed !== null;
     if (isBlocked || state.lastApplied === state.commitIndex) return [];
     const fromIndex = state.lastApplied + 1;
-    const entries = state.log.rangeWithin(fromIndex, state.commitIndex, state.config.applyMaxBytes);
+    const entries = state.log.rangeUpToBytes(
+      fromIndex,
+      state.commitIndex,
+      state.config.applyMaxBytes,
+    );
     state.lastApplied += entries.length;
     return entries;
   }

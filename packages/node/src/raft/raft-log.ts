@@ -123,7 +123,7 @@ export class RaftLog {
    * Entries from `fromIndex` to `toIndex`, limited to `maxBytes`. The first entry is included even
    * if it is larger.
    */
-  rangeWithin(fromIndex: LogIndex, toIndex: LogIndex, maxBytes: number): LogEntry[] {
+  rangeUpToBytes(fromIndex: LogIndex, toIndex: LogIndex, maxBytes: number): LogEntry[] {
     let bytes = 0;
     let endIndex = fromIndex;
     for (; endIndex <= toIndex; endIndex += 1) {
@@ -136,36 +136,39 @@ export class RaftLog {
   }
 
   /**
-   * The index up to which the log may be compacted after a snapshot at `index`. Of the entries that
-   * the snapshot covers, at most `maxEntries` and `maxBytes` remain.
+   * The index up to which the log may be compacted after a snapshot at `snapshotIndex`. Of the
+   * entries that the snapshot covers, at most `maxEntries` and `maxBytes` remain.
    */
-  trailingFrom(index: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
-    const oldest = Math.max(index - maxEntries, this.#beforeFirst.index);
-    let from = index;
-    for (let bytes = 0; from > oldest; from -= 1) {
-      const entry = this.entryAt(from);
-      assert(entry !== null, `entry ${from} is missing`);
+  compactableUpTo(snapshotIndex: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
+    const minCompactIndex = Math.max(snapshotIndex - maxEntries, this.#beforeFirst.index);
+    let compactIndex = snapshotIndex;
+    for (let bytes = 0; compactIndex > minCompactIndex; compactIndex -= 1) {
+      const entry = this.entryAt(compactIndex);
+      assert(entry !== null, `entry ${compactIndex} is missing`);
       bytes += entrySizeBytes(entry);
       if (bytes > maxBytes) break;
     }
-    return from;
+    return compactIndex;
   }
 
-  /** Whether another log, which ends at `last`, is at least as up to date as this one (Raft §5.4.1). */
-  isUpToDate(last: EntryId): boolean {
-    return isAsUpToDate(last, { index: this.lastIndex, term: this.lastTerm });
+  /**
+   * Whether another log, which ends at `otherLastEntry`, is at least as up to date as this one
+   * (Raft §5.4.1).
+   */
+  isUpToDate(otherLastEntry: EntryId): boolean {
+    return isAsUpToDate(otherLastEntry, { index: this.lastIndex, term: this.lastTerm });
   }
 
   /** The first index in the log whose entry has the same term as the entry at `index`. */
   firstIndexOfTermAt(index: LogIndex): LogIndex {
     const term = this.termAt(index);
     assert(term !== null, `no entry at ${index}`);
-    return this.#firstIndexAbove(term - 1);
+    return this.#firstIndexWithTermAbove(term - 1);
   }
 
   /** The index of the last entry with this term, or null if the log has none. */
   lastIndexOfTerm(term: Term): LogIndex | null {
-    const index = this.#firstIndexAbove(term) - 1;
+    const index = this.#firstIndexWithTermAbove(term) - 1;
     return this.termAt(index) === term ? index : null;
   }
 
@@ -185,7 +188,7 @@ export class RaftLog {
    * The first index whose term is above `term`, or `lastIndex + 1` if there is none. Binary search
    * works because terms never decrease.
    */
-  #firstIndexAbove(term: Term): LogIndex {
+  #firstIndexWithTermAbove(term: Term): LogIndex {
     let low = 0;
     let high = this.#entries.length;
     while (low < high) {

@@ -209,7 +209,9 @@ export class RaftState {
     if (this.isStalled || this.voteFloor !== null) return false;
     if (this.isWithdrawn) return false;
     if (this.currentTerm >= Number.MAX_SAFE_INTEGER) return false;
-    return this.configurations.since(this.commitIndex).some((one) => isVoter(one, this.nodeId));
+    return this.configurations
+      .possiblyInForceSince(this.commitIndex)
+      .some((configuration) => isVoter(configuration, this.nodeId));
   }
 
   hardState(): HardState {
@@ -232,16 +234,16 @@ export class RaftState {
 
   /** Sends once `currentTerm`, `votedFor` and the log up to `index` are durable. */
   sendWhenDurable(to: NodeId, message: RaftMessage, index: LogIndex): void {
-    const afterSequence = this.persistence.sequenceFor(this.hardState(), index);
+    const afterSequence = this.persistence.requiredBatchSequence(this.hardState(), index);
     if (afterSequence === 0) this.send(to, message);
     else this.outbox.defer({ to, message, afterSequence });
   }
 
   /** Appends an entry of the current term to the leader's own log. */
-  appendOwn(kind: LogEntry["kind"], data: Uint8Array): LogEntry {
+  appendAsLeader(kind: LogEntry["kind"], data: Uint8Array): LogEntry {
     const entry = { index: this.log.lastIndex + 1, term: this.currentTerm, kind, data };
     this.log.append(entry);
-    this.configurations.appended(entry);
+    this.configurations.onAppended(entry);
     this.persistence.logChangedFrom(entry.index);
     return entry;
   }
@@ -254,20 +256,20 @@ export class RaftState {
     const first = entries[0];
     if (first === undefined) return;
     if (first.index <= this.log.lastIndex) this.observer?.truncates?.(first);
-    this.outbox.dropAcknowledgements(first.index, this.persistence.handedSequence);
+    this.outbox.dropAcksOfTruncatedEntries(first.index, this.persistence.lastSubmittedSequence);
     this.log.replaceFrom(entries);
-    this.configurations.cutFrom(first.index);
-    for (const entry of entries) this.configurations.appended(entry);
+    this.configurations.truncateFrom(first.index);
+    for (const entry of entries) this.configurations.onAppended(entry);
     this.persistence.logChangedFrom(first.index);
-    this.liftVoteFloor();
+    this.clearVoteFloorIfCaughtUp();
   }
 
   /** Removes the vote floor once the log is as up to date as it was before the damage. */
-  liftVoteFloor(): void {
+  clearVoteFloorIfCaughtUp(): void {
     const { voteFloor, log } = this;
     if (voteFloor === null) return;
-    const end = { index: log.lastIndex, term: log.lastTerm };
-    if (!isAsUpToDate(end, voteFloor)) return;
+    const lastEntry = { index: log.lastIndex, term: log.lastTerm };
+    if (!isAsUpToDate(lastEntry, voteFloor)) return;
     this.voteFloor = null;
     this.persistence.clearVoteFloor();
   }
@@ -379,7 +381,7 @@ function drawElectionTimeout(state: RaftState): number {
   // A candidate always uses the normal timeout. Unlike a pre-vote, an election needs two disk
   // writes in sequence, the candidate's and then the voter's. They may take longer than a short
   // timeout.
-  const awaitsDisks = state.role === "candidate" && state.revision > 1;
-  if (hurriedElections > 0 && !awaitsDisks) return drawShortTimeout(state);
+  const mustWaitForDiskWrites = state.role === "candidate" && state.revision > 1;
+  if (hurriedElections > 0 && !mustWaitForDiskWrites) return drawShortTimeout(state);
   return config.electionTicks + random.below(config.electionTicks);
 }

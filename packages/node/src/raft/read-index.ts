@@ -46,8 +46,8 @@ export function tickForwardedReads(state: RaftState): void {
  * reads themselves.
  */
 export function tickWaitingReads(state: RaftState, leader: LeaderState): void {
-  const waits = state.commitIndex < leader.noopIndex && leader.waitingReads.length > 0;
-  leader.noopWaitTicks = waits ? leader.noopWaitTicks + 1 : 0;
+  const isWaitingForNoop = state.commitIndex < leader.noopIndex && leader.waitingReads.length > 0;
+  leader.noopWaitTicks = isWaitingForNoop ? leader.noopWaitTicks + 1 : 0;
   if (leader.noopWaitTicks < state.config.electionTicks) return;
   leader.noopWaitTicks = 0;
   abortReads(state);
@@ -117,11 +117,11 @@ function sendRound(state: RaftState, leader: LeaderState, reads: readonly Pendin
 export function confirmReads(state: RaftState, leader: LeaderState): void {
   const { roundInFlight } = leader;
   if (roundInFlight === null && !state.config.leaseReads) return;
-  const confirmed = quorumValue(state.configuration, (id) =>
+  const quorumRound = quorumValue(state.configuration, (id) =>
     id === state.nodeId ? leader.round : (leader.progress.get(id)?.ackedRound ?? 0),
   );
-  leader.confirmedRound = Math.max(leader.confirmedRound, confirmed);
-  if (roundInFlight === null || confirmed < roundInFlight.round) return;
+  leader.confirmedRound = Math.max(leader.confirmedRound, quorumRound);
+  if (roundInFlight === null || quorumRound < roundInFlight.round) return;
   leader.roundInFlight = null;
   for (const progress of leader.progress.values()) {
     progress.confirmedLastReads = progress.ackedRound >= roundInFlight.round;

@@ -9,7 +9,7 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
  * {@link announceCommit}). Enough for a short series of writes, such as opening a session, granting
  * a lease, taking a lock and a put.
  */
-const ANNOUNCEMENTS_MAX = 4;
+const COMMIT_ANNOUNCEMENTS_MAX = 4;
 
 /** Sends each follower what it lacks, as far as its window allows. */
 export function replicate(state: RaftState, leader: LeaderState): void {
@@ -43,17 +43,20 @@ export function announceCommit(state: RaftState, leader: LeaderState): void {
  * committed. `state.revision` is the version of the core's behavior: it is below 3 only when
  * replaying a trace from a release that made no announcements.
  */
-export function tickAnnouncements(state: RaftState, leader: LeaderState): void {
+export function tickCommitAnnouncements(state: RaftState, leader: LeaderState): void {
   if (state.commitIndex < state.log.lastIndex || state.revision < 3) return;
-  leader.announcementsLeft = Math.min(ANNOUNCEMENTS_MAX, (leader.announcementsLeft ?? 0) + 1);
+  leader.announcementsLeft = Math.min(
+    COMMIT_ANNOUNCEMENTS_MAX,
+    (leader.announcementsLeft ?? 0) + 1,
+  );
 }
 
 /** Whether a follower is sent the log or a snapshot depends on what the log still has (Raft §7). */
 function chooseLogOrSnapshot(state: RaftState, progress: Progress): void {
-  const isInLog = state.log.termAt(progress.nextIndex - 1) !== null;
+  const isPrevEntryInLog = state.log.termAt(progress.nextIndex - 1) !== null;
   const awaitsSnapshot = progress.state === "snapshot";
-  if (isInLog === !awaitsSnapshot) return;
-  if (isInLog) {
+  if (isPrevEntryInLog === !awaitsSnapshot) return;
+  if (isPrevEntryInLog) {
     progress.probeFrom(progress.nextIndex);
     return;
   }
@@ -84,7 +87,11 @@ function isWindowOpen(state: RaftState, progress: Progress): boolean {
 
 function sendNextEntries(state: RaftState, leader: LeaderState, progress: Progress): void {
   const { log, config } = state;
-  const entries = log.rangeWithin(progress.nextIndex, log.lastIndex, config.appendEntriesMaxBytes);
+  const entries = log.rangeUpToBytes(
+    progress.nextIndex,
+    log.lastIndex,
+    config.appendEntriesMaxBytes,
+  );
   sendAppend(state, leader, progress, entries);
   const bytes = entries.reduce((sum, entry) => sum + entrySizeBytes(entry), 0);
   progress.entriesSent(progress.nextIndex + entries.length - 1, bytes);
@@ -101,13 +108,13 @@ function sendAppend(
   progress: Progress,
   entries: readonly LogEntry[],
 ): void {
-  const knownTerm = state.log.termAt(progress.nextIndex - 1);
+  const prevEntryTerm = state.log.termAt(progress.nextIndex - 1);
   assert(
-    knownTerm !== null || entries.length === 0,
+    prevEntryTerm !== null || entries.length === 0,
     `entries for ${progress.id} after one that is not in the log`,
   );
-  const prevLogIndex = knownTerm === null ? 0 : progress.nextIndex - 1;
-  const prevLogTerm = knownTerm ?? 0;
+  const prevLogIndex = prevEntryTerm === null ? 0 : progress.nextIndex - 1;
+  const prevLogTerm = prevEntryTerm ?? 0;
   const request: AppendEntries = {
     type: "AppendEntries",
     term: state.currentTerm,

@@ -97,8 +97,8 @@ function grantVote(state: RaftState, candidateId: NodeId): void {
  * be at least as up to date as that too.
  */
 function checkCandidateLog(state: RaftState, request: PreVote | RequestVote): Refusal | null {
-  const last = { index: request.lastLogIndex, term: request.lastLogTerm };
-  if (!state.log.isUpToDate(last)) return "logBehind";
-  const meetsFloor = state.voteFloor === null || isAsUpToDate(last, state.voteFloor);
+  const candidateLastEntry = { index: request.lastLogIndex, term: request.lastLogTerm };
+  if (!state.log.isUpToDate(candidateLastEntry)) return "logBehind";
+  const meetsFloor = state.voteFloor === null || isAsUpToDate(candidateLastEntry, state.voteFloor);
   return meetsFloor ? null : "belowVoteFloor";
 }

@@ -10,8 +10,8 @@ import type {
 } from "@quorate/wire";
 import type { Log } from "../reports/log.ts";
 import { StorageError } from "../storage/index.ts";
-import type { CopyWriter } from "./copy-writer.ts";
-import { conflict } from "../service/recovery-handler.ts";
+import type { RecoveryBackupWriter } from "./recovery-backup-writer.ts";
+import { conflictRefusal } from "../service/recovery-handler.ts";
 import type { SealedData, SecurityFlags } from "../storage/directory/seal.ts";
 import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 import type { PeerRows } from "../storage/directory/waiting-directory.ts";
@@ -34,7 +34,7 @@ export interface SealedNodeOptions {
   /** The data that the node had as a member, preserved for the recovery. */
   readonly sealedData: SealedData;
   /** Writes that data as a backup, from which the new cluster is restored. */
-  readonly copyWriter: CopyWriter;
+  readonly copyWriter: RecoveryBackupWriter;
   readonly log: Log;
   /**
    * Called when the recovery is cancelled and the waiting node has stopped. The owner then closes
@@ -57,12 +57,12 @@ export class SealedNode {
   }
 
   /** Why the node is waiting. Completes a sentence that starts with the node's name. */
-  get text(): string {
+  get waitingReason(): string {
     return `is sealed for a recovery that has not finished: run ${formatApplyCommand(this.#options.sealedData.seal.plan)}`;
   }
 
   /** The security flags that protect the old data, as they did while the node was a member. */
-  get flags(): SecurityFlags {
+  get securityFlags(): SecurityFlags {
     return this.#options.sealedData.seal.flags;
   }
 
@@ -81,7 +81,7 @@ export class SealedNode {
    * backup, because an empty cluster must never replace the node's data. The `founders` must be
    * exactly the survivors in the recovery plan.
    */
-  allows({ founders, restore }: Reservation): boolean {
+  allowsReservation({ founders, restore }: Reservation): boolean {
     const names = this.#options.sealedData.seal.plan.survivors.map(({ name }) => name);
     return restore !== undefined && founders.map(({ id }) => id).join() === names.join();
   }
@@ -93,7 +93,7 @@ export class SealedNode {
     reply: (reply: RecoverReply | CopyReply | Refusal) => void,
   ): void {
     if (request.type === "Recover") reply(this.#recover(request, node));
-    else void this.#readCopy(request).then(reply);
+    else void this.#readBackupChunk(request).then(reply);
   }
 
   #recover(
@@ -103,16 +103,16 @@ export class SealedNode {
     if (node.isStopped) return { code: "stopping", message: "it is about to reopen its port" };
     try {
       const refusal =
-        step === "inspect" ? null : step === "seal" ? this.#reseal(plan) : this.#unseal(node);
+        step === "inspect" ? null : step === "seal" ? this.#replacePlan(plan) : this.#unseal(node);
       return refusal ?? { type: "RecoverReply", requestId, state: this.#state(node) };
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      return conflict(`${error.subject} ${error.verb}`);
+      return conflictRefusal(`${error.subject} ${error.verb}`);
     }
   }
 
   /** Never rejects. */
-  async #readCopy({ requestId, offset }: ReadCopyRequest): Promise<CopyReply | Refusal> {
+  async #readBackupChunk({ requestId, offset }: ReadCopyRequest): Promise<CopyReply | Refusal> {
     const { sealedData, copyWriter } = this.#options;
     try {
       const sizeBytes = copyWriter.getSizeOrStartWriting();
@@ -128,7 +128,7 @@ export class SealedNode {
         data,
       };
     } catch (error) {
-      return conflict(
+      return conflictRefusal(
         `${sealedData.seal.log.name} cannot copy its data: ${(error as Error).message}`,
       );
     }
@@ -144,12 +144,12 @@ export class SealedNode {
    * Replaces the recovery plan. A reservation made under the old plan stays in force, and may
    * prevent the node from creating a cluster with a different set of survivors.
    */
-  #reseal(plan: RecoverRequest["plan"]): Refusal | null {
+  #replacePlan(plan: RecoverRequest["plan"]): Refusal | null {
     const { sealedData, log } = this.#options;
     if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
     if (plan.id === sealedData.seal.plan.id) return null;
     const problem = checkSurvivor(sealedData.seal.log, plan);
-    if (problem !== null) return conflict(problem);
+    if (problem !== null) return conflictRefusal(problem);
     sealedData.reseal({ ...sealedData.seal, plan });
     log.warn({ plan: plan.id, lost: plan.lost }, `sealed anew by ${formatApplyCommand(plan)}`);
     return null;
@@ -163,7 +163,9 @@ export class SealedNode {
     const { sealedData, log } = this.#options;
     const { name } = sealedData.seal.log;
     if (node.status.reservation !== null) {
-      return conflict(`${name} has promised to found the new lineage, which may already exist`);
+      return conflictRefusal(
+        `${name} has promised to found the new lineage, which may already exist`,
+      );
     }
     sealedData.unseal();
     log.warn(

@@ -3,7 +3,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { FollowReason, Observer, RaftView, Refusal, Transition } from "../raft/index.ts";
 import { allVoters } from "../raft/index.ts";
 import type { EventDraft } from "./event-text.ts";
-import { formatDuration, formatRange, reasonText, refusalText } from "./event-text.ts";
+import { formatDuration, formatRange, reasonText, voteRefusalText } from "./event-text.ts";
 
 export interface DecisionEventsOptions {
   readonly nodeId: NodeId;
@@ -26,7 +26,7 @@ export class DecisionEvents implements Observer {
    * Why the node has stopped standing for election, for example "it has lost its files". The code
    * that withdraws the node sets this, because the Raft core is not told the reason.
    */
-  withdrawal: string | null = null;
+  withdrawalReason: string | null = null;
   readonly #options: DecisionEventsOptions;
   readonly #grantedBy = new Set<NodeId>();
   readonly #refusedBy = new Set<NodeId>();
@@ -35,10 +35,10 @@ export class DecisionEvents implements Observer {
   /** The reason for a decision that is not reported yet. */
   #pendingReason: Reason | null = null;
   /** The sender of the latest message. */
-  #sender: NodeId = "";
+  #lastSender: NodeId = "";
   #lastVoteRequest: RequestVote | PreVote | null = null;
   readonly #lastLeaderContact = { term: 0, atMs: 0 };
-  #downLeader: NodeId | null = null;
+  #exitedLeaderId: NodeId | null = null;
   #campaignBeganMs = 0;
   #ledSinceMs = 0;
 
@@ -51,8 +51,8 @@ export class DecisionEvents implements Observer {
     // When the leader's process exits, a follower shortens its election timer (`timerShortened`).
     // The follower that is first in line to succeed it then campaigns at once (`firstInOrder`).
     // These two calls are one decision, so nothing is reported in between.
-    if (reason !== "firstInOrder") this.#report();
-    if (reason === "timerShortened") this.#downLeader = this.#options.view().leaderId;
+    if (reason !== "firstInOrder") this.#reportChanges();
+    if (reason === "timerShortened") this.#exitedLeaderId = this.#options.view().leaderId;
     this.#pendingReason = reason;
   }
 
@@ -61,9 +61,9 @@ export class DecisionEvents implements Observer {
    * grants a vote.
    */
   defers(reason: FollowReason): void {
-    this.#downLeader = null;
+    this.#exitedLeaderId = null;
     if (this.#pendingReason !== null) return;
-    this.#report();
+    this.#reportChanges();
     this.#pendingReason = reason;
   }
 
@@ -74,16 +74,23 @@ export class DecisionEvents implements Observer {
   refuses(reason: Refusal, isSilent: boolean): void {
     const request = this.#lastVoteRequest;
     if (isSilent || request === null) return;
-    const why = refusalText(reason, request, this.#report());
+    const why = voteRefusalText(reason, request, this.#reportChanges());
     const { term, lastLogIndex, lastLogTerm } = request;
     const preVote = request.type === "PreVote";
-    const text = `refused ${this.#sender} a ${preVote ? "pre-vote" : "vote"} for term ${term}: ${why}`;
-    const details = { candidateId: this.#sender, term, preVote, lastLogIndex, lastLogTerm, reason };
+    const text = `refused ${this.#lastSender} a ${preVote ? "pre-vote" : "vote"} for term ${term}: ${why}`;
+    const details = {
+      candidateId: this.#lastSender,
+      term,
+      preVote,
+      lastLogIndex,
+      lastLogTerm,
+      reason,
+    };
     this.#emit("voteRefused", "warning", text, details);
   }
 
   truncates({ index: firstIndex, term }: EntryId): void {
-    const { leaderId, lastLogIndex: lastIndex } = this.#report();
+    const { leaderId, lastLogIndex: lastIndex } = this.#reportChanges();
     const count = lastIndex - firstIndex + 1;
     const text = `truncated ${count === 1 ? "entry " : ""}${formatRange(firstIndex, lastIndex)}: conflict with term ${term} in the log of leader ${leaderId}`;
     const details = { firstIndex, lastIndex, count, leaderId, term };
@@ -92,8 +99,8 @@ export class DecisionEvents implements Observer {
 
   /** Call before the core receives `message`. */
   onMessageReceived(from: NodeId, message: RaftMessage): void {
-    if (this.#pendingReason !== null) this.#report();
-    this.#sender = from;
+    if (this.#pendingReason !== null) this.#reportChanges();
+    this.#lastSender = from;
     switch (message.type) {
       case "AppendEntries":
       case "InstallSnapshot":
@@ -122,23 +129,23 @@ export class DecisionEvents implements Observer {
 
   onStep(before: RaftView, after: RaftView): void {
     this.#reportedView ??= before;
-    this.#report(after);
+    this.#reportChanges(after);
   }
 
   /** Reports what has changed since the last call, and returns the current state. */
-  #report(after = this.#options.view()): RaftView {
+  #reportChanges(after = this.#options.view()): RaftView {
     const before = this.#reportedView ?? after;
     const reason = this.#pendingReason;
     this.#reportedView = after;
     this.#pendingReason = null;
     const isNewTerm = after.currentTerm !== before.currentTerm;
-    const campaigns = isNewTerm && after.role === "candidate";
-    if (reason !== null && (campaigns || before.role !== after.role)) {
+    const hasStartedElection = isNewTerm && after.role === "candidate";
+    if (reason !== null && (hasStartedElection || before.role !== after.role)) {
       this.#reportRoleChange(reason, before, after);
     }
     const reportedVote = this.#reportVoteChange(before, after);
     const reportedLeader = this.#reportLeaderChange(before, after);
-    if (isNewTerm && !reportedVote && !reportedLeader && !campaigns) {
+    if (isNewTerm && !reportedVote && !reportedLeader && !hasStartedElection) {
       const details = { term: after.currentTerm, previousTerm: before.currentTerm };
       this.#emit("termChanged", "info", `entered term ${after.currentTerm}`, details);
     }
@@ -148,16 +155,16 @@ export class DecisionEvents implements Observer {
 
   #reportRoleChange(reason: Reason, before: RaftView, after: RaftView): void {
     const nowMs = this.#options.clock.nowMs();
-    const silenceMs =
+    const leaderSilenceMs =
       this.#lastLeaderContact.term === 0 ? null : Math.round(nowMs - this.#lastLeaderContact.atMs);
-    const { withdrawal } = this;
-    const downLeader = this.#downLeader;
+    const { withdrawalReason } = this;
+    const downLeader = this.#exitedLeaderId;
     const why = reasonText(reason, {
       before,
       after,
-      silenceMs,
+      leaderSilenceMs,
       downLeader,
-      withdrawalReason: withdrawal,
+      withdrawalReason: withdrawalReason,
     });
     const { role: from, currentTerm: previousTerm } = before;
     const { role: to, currentTerm: term, leaderId, lastLogIndex, lastLogTerm } = after;
@@ -166,7 +173,14 @@ export class DecisionEvents implements Observer {
     } else if (to === "preCandidate") {
       this.#campaignBeganMs = nowMs;
       const text = `${why}; requested pre-votes for term ${term + 1}`;
-      const details = { from, to, leaderId: before.leaderId, silenceMs, term: term + 1, reason };
+      const details = {
+        from,
+        to,
+        leaderId: before.leaderId,
+        silenceMs: leaderSilenceMs,
+        term: term + 1,
+        reason,
+      };
       this.#emit("roleChanged", "warning", text, details);
     } else if (to === "candidate") {
       if (from !== "preCandidate") this.#campaignBeganMs = nowMs;
@@ -188,7 +202,7 @@ export class DecisionEvents implements Observer {
         details,
       );
     }
-    this.#downLeader = null;
+    this.#exitedLeaderId = null;
     this.#refusedBy.clear();
   }
 
@@ -196,15 +210,15 @@ export class DecisionEvents implements Observer {
     this.#ledSinceMs = nowMs;
     this.#grantedBy.add(this.#options.nodeId);
     const voters = [...this.#grantedBy].toSorted();
-    const total = allVoters(after.configuration).length;
+    const voterCount = allVoters(after.configuration).length;
     const durationMs = nowMs - this.#campaignBeganMs;
     const text =
-      `leads term ${after.currentTerm} with ${voters.length} of ${total} votes ` +
+      `leads term ${after.currentTerm} with ${voters.length} of ${voterCount} votes ` +
       `(${voters.join(" ")}), elected in ${formatDuration(durationMs)}`;
     this.#emit("electionWon", "good", text, {
       term: after.currentTerm,
       votes: voters.length,
-      of: total,
+      of: voterCount,
       voters: voters.join(" "),
       durationMs: Math.round(durationMs),
     });
@@ -241,11 +255,11 @@ export class DecisionEvents implements Observer {
       const stillLeads = after.role === "leader";
       // The transfer succeeded only if the target began a later term. The leader may also have
       // stepped down in its own term, or for another candidate.
-      const moved = after.currentTerm > before.currentTerm && this.#sender === oldTarget;
-      const failure = stillLeads
+      const moved = after.currentTerm > before.currentTerm && this.#lastSender === oldTarget;
+      const failureText = stillLeads
         ? `aborted the leadership transfer to ${oldTarget}`
         : `stepped down before the leadership transfer to ${oldTarget} completed`;
-      const text = moved ? `transferred leadership to ${oldTarget}` : failure;
+      const text = moved ? `transferred leadership to ${oldTarget}` : failureText;
       this.#emit("transferEnded", moved ? "good" : "warning", text, { target: oldTarget, moved });
     }
     if (newTarget !== null) {

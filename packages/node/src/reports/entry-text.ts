@@ -6,9 +6,9 @@ import type { DecodedCommand, ListedChange } from "../kv/commands/kv-command.ts"
 import { memberText } from "./member-events.ts";
 
 const PREVIEW_MAX_BYTES = 40;
-const COMMAND_MAX_BYTES = 120;
+const COMMAND_PREVIEW_MAX_BYTES = 120;
 const TEXT_MAX_LENGTH = 240;
-const LISTED_MAX = 6;
+const LISTED_ITEMS_MAX = 6;
 
 /** Summarizes a log entry in one human-readable line. */
 export function describeEntry({ index, term, kind, data }: LogEntry): DescribedEntry {
@@ -52,7 +52,7 @@ function commandText(command: DecodedCommand): string {
     case "leaseRevoke":
       return `revoke lease ${command.leaseId}`;
     case "leaseKeepAlive":
-      return `keep leases alive: ${command.leaseIds.slice(0, LISTED_MAX).join(" ")}`;
+      return `keep leases alive: ${command.leaseIds.slice(0, LISTED_ITEMS_MAX).join(" ")}`;
     case "maintain":
       return "maintenance: expire leases, compact, compare state hashes";
     case "upgrade":
@@ -64,15 +64,18 @@ function commandText(command: DecodedCommand): string {
     case "application":
       return `apply ${applicationText(command.command)}`;
     case "changeAccess":
-      return `change access: ${command.changes.slice(0, LISTED_MAX).map(accessText).join(", ")}`;
+      return `change access: ${command.changes.slice(0, LISTED_ITEMS_MAX).map(accessText).join(", ")}`;
     case "invalid":
       return `invalid command: ${command.reason}`;
   }
 }
 
 function applicationText(command: Uint8Array): string {
-  const typed = describeTypedCall(command);
-  return visibleStart(typed === null ? command : Buffer.from(typed), COMMAND_MAX_BYTES);
+  const callDescription = describeTypedCall(command);
+  return visibleStart(
+    callDescription === null ? command : Buffer.from(callDescription),
+    COMMAND_PREVIEW_MAX_BYTES,
+  );
 }
 
 /** Names only, so that no password hash is shown. */
@@ -85,7 +88,7 @@ function accessText(change: AccessChange): string {
 }
 
 function stepsText(steps: readonly (ListedChange | Operation)[]): string {
-  const listed = steps.slice(0, LISTED_MAX).map(stepText).join(", ");
+  const listed = steps.slice(0, LISTED_ITEMS_MAX).map(stepText).join(", ");
   return steps.length === 1 ? listed : `${steps.length} operations: ${listed}`;
 }
 

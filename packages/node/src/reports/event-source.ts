@@ -37,7 +37,7 @@ export class EventSource implements DriverObserver {
       this.#options.emit(draft);
     }
     if (after.commitIndex > before.commitIndex) {
-      this.#committed(before.commitIndex + 1, after.commitIndex);
+      this.#queueCommitEvent(before.commitIndex + 1, after.commitIndex);
     }
   }
 
@@ -54,8 +54,8 @@ export class EventSource implements DriverObserver {
       return;
     }
     this.#slowWriteReportedAtMs = nowMs;
-    const entries = batch.entries.length === 1 ? "1 entry" : `${batch.entries.length} entries`;
-    const text = `had a slow disk write: ${formatDuration(durationMs)}${batch.entries.length === 0 ? "" : ` for ${entries}`}`;
+    const entriesText = batch.entries.length === 1 ? "1 entry" : `${batch.entries.length} entries`;
+    const text = `had a slow disk write: ${formatDuration(durationMs)}${batch.entries.length === 0 ? "" : ` for ${entriesText}`}`;
     this.#emit("persistSlow", "warning", text, {
       durationMs: Math.round(durationMs),
       entries: batch.entries.length,
@@ -80,15 +80,15 @@ export class EventSource implements DriverObserver {
     this.#flushCommits();
   }
 
-  #committed(first: LogIndex, last: LogIndex): void {
+  #queueCommitEvent(firstIndex: LogIndex, lastIndex: LogIndex): void {
     const { clock } = this.#options;
     if (this.#pendingCommits !== null) {
-      this.#pendingCommits.last = last;
+      this.#pendingCommits.last = lastIndex;
       return;
     }
     const waitMs = this.#commitReportedAtMs + THROTTLE_MS - clock.nowMs();
     const timer = clock.after(Math.max(0, waitMs), () => this.#flushCommits());
-    this.#pendingCommits = { first, last, timer };
+    this.#pendingCommits = { first: firstIndex, last: lastIndex, timer };
     if (waitMs <= 0) this.#flushCommits();
   }
 

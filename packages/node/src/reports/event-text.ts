@@ -38,57 +38,59 @@ interface DecisionContext {
   readonly before: RaftView;
   readonly after: RaftView;
   /** Time since a leader was last heard. */
-  readonly silenceMs: number | null;
+  readonly leaderSilenceMs: number | null;
   /** The leader that was detected to be down, if that made this node time out early. */
   readonly downLeader: NodeId | null;
   /** Why the node has withdrawn from elections, or null. */
   readonly withdrawalReason: string | null;
 }
 
-const REASONS: Record<Transition | FollowReason, string | ((context: DecisionContext) => string)> =
-  {
-    leaderDown: timeoutText,
-    timerShortened: timeoutText,
-    firstInOrder: timeoutText,
-    timerExpired: timeoutText,
-    timerForced: "was told to time out",
-    timeoutNow: "the leader asked it to take over",
-    preVotesWon: "a majority would vote for it",
-    preVotesLost: "too many refused their pre-votes",
-    ownVoteDurable: "stored its own vote",
-    votesWon: "a majority voted for it",
-    votesLost: "too many refused their votes",
-    mayNotCampaign: "it can no longer campaign",
-    quorumSilent: "lost contact with the majority",
-    quorumDown: "lost contact with the majority",
-    diskStalled: "its disk is stalled or full",
-    notVoter: "it is no longer a voter",
-    withdrawn: ({ withdrawalReason }) => withdrawalReason ?? "its data is out of date",
-    laterTerm: ({ after }) => `saw term ${after.currentTerm}`,
-    leaderHeard: ({ after }) => `heard from leader ${after.leaderId}`,
-    voteGranted: ({ after }) => `voted for ${after.votedFor}`,
-  };
+const ROLE_CHANGE_TEXTS: Record<
+  Transition | FollowReason,
+  string | ((context: DecisionContext) => string)
+> = {
+  leaderDown: timeoutText,
+  timerShortened: timeoutText,
+  firstInOrder: timeoutText,
+  timerExpired: timeoutText,
+  timerForced: "was told to time out",
+  timeoutNow: "the leader asked it to take over",
+  preVotesWon: "a majority would vote for it",
+  preVotesLost: "too many refused their pre-votes",
+  ownVoteDurable: "stored its own vote",
+  votesWon: "a majority voted for it",
+  votesLost: "too many refused their votes",
+  mayNotCampaign: "it can no longer campaign",
+  quorumSilent: "lost contact with the majority",
+  quorumDown: "lost contact with the majority",
+  diskStalled: "its disk is stalled or full",
+  notVoter: "it is no longer a voter",
+  withdrawn: ({ withdrawalReason }) => withdrawalReason ?? "its data is out of date",
+  laterTerm: ({ after }) => `saw term ${after.currentTerm}`,
+  leaderHeard: ({ after }) => `heard from leader ${after.leaderId}`,
+  voteGranted: ({ after }) => `voted for ${after.votedFor}`,
+};
 
 /** The core's reason for a change of role, as a clause. */
 export function reasonText(reason: Transition | FollowReason, context: DecisionContext): string {
-  const text = REASONS[reason];
+  const text = ROLE_CHANGE_TEXTS[reason];
   return typeof text === "string" ? text : text(context);
 }
 
-function timeoutText({ before, silenceMs, downLeader }: DecisionContext): string {
+function timeoutText({ before, leaderSilenceMs, downLeader }: DecisionContext): string {
   if (downLeader !== null) return `detected that leader ${downLeader} is down`;
   if (before.role === "candidate") return `had no majority in term ${before.currentTerm}`;
-  if (before.leaderId === null || silenceMs === null) return "had no known leader";
-  return `heard nothing from ${before.leaderId} for ${formatDuration(silenceMs)}`;
+  if (before.leaderId === null || leaderSilenceMs === null) return "had no known leader";
+  return `heard nothing from ${before.leaderId} for ${formatDuration(leaderSilenceMs)}`;
 }
 
 /** The core's reason to refuse `request`, as a clause. `view` is its state at that moment. */
-export function refusalText(
+export function voteRefusalText(
   reason: Refusal,
   request: RequestVote | PreVote,
   view: RaftView,
 ): string {
-  const candidateEnd = position(request.lastLogIndex, request.lastLogTerm);
+  const candidateLogEnd = formatLogPosition(request.lastLogIndex, request.lastLogTerm);
   switch (reason) {
     case "wrongSender":
       return "the request names another candidate";
@@ -101,12 +103,12 @@ export function refusalText(
         ? "a leader's lease may still be running"
         : `${view.leaderId} leads term ${view.currentTerm}`;
     case "logBehind":
-      return `its log ends at ${candidateEnd}, behind this node's ${position(view.lastLogIndex, view.lastLogTerm)}`;
+      return `its log ends at ${candidateLogEnd}, behind this node's ${formatLogPosition(view.lastLogIndex, view.lastLogTerm)}`;
     case "belowVoteFloor":
-      return `its log ends at ${candidateEnd}, behind this node's before that was damaged`;
+      return `its log ends at ${candidateLogEnd}, behind this node's before that was damaged`;
   }
 }
 
-function position(index: LogIndex, term: Term): string {
+function formatLogPosition(index: LogIndex, term: Term): string {
   return `${index}@${term}`;
 }

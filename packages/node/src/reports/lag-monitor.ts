@@ -8,14 +8,14 @@ import type { NodeIdentity } from "./node-status.ts";
  * A follower may take this long, or three election timeouts if longer, to store a committed entry.
  */
 const LAG_LIMIT_MIN_MS = 1000;
-const LAG_LIMIT_ELECTIONS = 3;
+const LAG_LIMIT_ELECTION_TIMEOUTS = 3;
 
 /**
  * The time limit is multiplied by this factor for an uncommitted entry. No quorum has stored such
  * an entry yet, so the delay is more likely due to a large entry on a slow network than to this
  * follower.
  */
-const UNCOMMITTED_FACTOR = 10;
+const UNCOMMITTED_LAG_LIMIT_FACTOR = 10;
 
 interface Dependencies {
   readonly identity: NodeIdentity;
@@ -23,7 +23,7 @@ interface Dependencies {
   readonly clock: Clock;
 }
 
-interface Follower {
+interface FollowerLagState {
   /**
    * The commit index when the current measuring round began. The round ends when the follower has
    * stored this index.
@@ -33,7 +33,7 @@ interface Follower {
   wasLastRoundLate: boolean;
   matchIndex: LogIndex;
   /** When `matchIndex` last advanced, or was at the end of the leader's log. */
-  progressMs: number;
+  lastProgressAtMs: number;
   isLagging: boolean;
 }
 
@@ -48,14 +48,14 @@ interface Follower {
  */
 export class LagMonitor {
   readonly #node: Dependencies;
-  readonly #limitMs: number;
-  readonly #followers = new Map<NodeId, Follower>();
+  readonly #lagLimitMs: number;
+  readonly #followers = new Map<NodeId, FollowerLagState>();
 
   constructor(node: Dependencies) {
     this.#node = node;
-    this.#limitMs = Math.max(
+    this.#lagLimitMs = Math.max(
       LAG_LIMIT_MIN_MS,
-      LAG_LIMIT_ELECTIONS * node.identity.electionTimeoutMs,
+      LAG_LIMIT_ELECTION_TIMEOUTS * node.identity.electionTimeoutMs,
     );
   }
 
@@ -79,7 +79,7 @@ export class LagMonitor {
   #update(peer: PeerView, { commitIndex, lastLogIndex }: RaftView, nowMs: number): void {
     const { matchIndex } = peer;
     const follower = this.#followers.get(peer.id) ?? this.#add(peer, commitIndex, nowMs);
-    const isRoundLate = nowMs - follower.roundStartMs > this.#limitMs;
+    const isRoundLate = nowMs - follower.roundStartMs > this.#lagLimitMs;
     if (matchIndex >= follower.targetIndex) {
       // Remember that the round was late. Otherwise a follower that stays far behind would look
       // healthy at the start of each new round.
@@ -88,22 +88,25 @@ export class LagMonitor {
       follower.roundStartMs = nowMs;
     }
     if (matchIndex >= commitIndex) follower.wasLastRoundLate = false;
-    if (matchIndex > follower.matchIndex || matchIndex >= lastLogIndex) follower.progressMs = nowMs;
+    if (matchIndex > follower.matchIndex || matchIndex >= lastLogIndex) {
+      follower.lastProgressAtMs = nowMs;
+    }
     follower.matchIndex = matchIndex;
 
     const isBehind = matchIndex < commitIndex && (isRoundLate || follower.wasLastRoundLate);
-    const isStalled = nowMs - follower.progressMs > UNCOMMITTED_FACTOR * this.#limitMs;
-    const isSilent = peer.silentTicks * this.#node.config.tickIntervalMs > this.#limitMs;
+    const isStalled =
+      nowMs - follower.lastProgressAtMs > UNCOMMITTED_LAG_LIMIT_FACTOR * this.#lagLimitMs;
+    const isSilent = peer.silentTicks * this.#node.config.tickIntervalMs > this.#lagLimitMs;
     follower.isLagging = isBehind || isStalled || isSilent || peer.state === "snapshot";
   }
 
-  #add({ id, matchIndex }: PeerView, targetIndex: LogIndex, nowMs: number): Follower {
+  #add({ id, matchIndex }: PeerView, targetIndex: LogIndex, nowMs: number): FollowerLagState {
     const follower = {
       targetIndex,
       roundStartMs: nowMs,
       wasLastRoundLate: false,
       matchIndex,
-      progressMs: nowMs,
+      lastProgressAtMs: nowMs,
       isLagging: false,
     };
     this.#followers.set(id, follower);

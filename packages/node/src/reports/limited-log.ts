@@ -16,7 +16,7 @@ type Fields = Readonly<Record<string, unknown>>;
  * lines. The next line of that kind reports the number of dropped lines in `skipped`.
  * Access-control changes are always logged, because only `root` can cause them.
  */
-export function limitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
+export function rateLimitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
   const kinds = new Map<string, { tokens: number; atMs: number; skipped: number }>();
   const write = (level: Level, fields: Fields, text: string): void => {
     if (fields["event"] === "accessChanged") return log[level](fields, text);

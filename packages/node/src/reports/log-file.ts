@@ -7,10 +7,10 @@ import { makeFolder } from "@quorate/wire/files";
  * To tell whether a rotated file duplicates the current log, this many bytes are compared at its
  * start and its end. That is enough, because the lines have timestamps.
  */
-const COMPARED_BYTES = 256;
+const DUPLICATE_CHECK_BYTES = 256;
 
 /** A failed rotation is retried once the file has grown by this fraction. */
-const RETRY_GROWTH = 0.125;
+const ROTATION_RETRY_GROWTH_FRACTION = 0.125;
 
 export interface LogFileOptions {
   readonly path: string;
@@ -49,16 +49,16 @@ export class LogFile implements DestinationStream {
   write(line: string): void {
     if (this.#isClosed) return;
     this.#firstLine ??= line;
-    if (this.#sizeBytes >= this.#rotateAtBytes) this.#startNewFile();
+    if (this.#sizeBytes >= this.#rotateAtBytes) this.#rotateOrReopen();
     this.#sizeBytes += this.#lineWriter.write(this.#descriptor, line);
   }
 
   /** Reopens the path after the file was moved or removed. Returns whether that succeeded. */
   reopen(): boolean {
     try {
-      const before = this.#descriptor;
+      const oldDescriptor = this.#descriptor;
       this.#descriptor = this.#open();
-      fs.closeSync(before);
+      fs.closeSync(oldDescriptor);
       return true;
     } catch {
       // Keep writing to the old descriptor.
@@ -81,7 +81,7 @@ export class LogFile implements DestinationStream {
   }
 
   /** If an external tool has moved the file, even to `<path>.1`, it is reopened and not rotated. */
-  #startNewFile(): void {
+  #rotateOrReopen(): void {
     if (isSameFile(this.#options.path, this.#descriptor)) this.#rotate();
     else if (!this.reopen()) this.#postponeRotation();
   }
@@ -92,8 +92,8 @@ export class LogFile implements DestinationStream {
    */
   #header(): string {
     const line = this.#firstLine;
-    const again = JSON.stringify(new Date().toISOString());
-    return line?.startsWith("{") === true ? `{"again":${again},${line.slice(1)}` : "";
+    const rotatedAtJson = JSON.stringify(new Date().toISOString());
+    return line?.startsWith("{") === true ? `{"again":${rotatedAtJson},${line.slice(1)}` : "";
   }
 
   /**
@@ -115,16 +115,16 @@ export class LogFile implements DestinationStream {
   }
 
   #postponeRotation(): void {
-    this.#rotateAtBytes = this.#sizeBytes * (1 + RETRY_GROWTH);
+    this.#rotateAtBytes = this.#sizeBytes * (1 + ROTATION_RETRY_GROWTH_FRACTION);
   }
 }
 
 /** Whether `path` still names the open file. True if that cannot be determined. */
 function isSameFile(path: string, descriptor: number): boolean {
   try {
-    const named = fs.statSync(path, { throwIfNoEntry: false });
-    const opened = fs.fstatSync(descriptor);
-    return named?.ino === opened.ino && named.dev === opened.dev;
+    const pathStats = fs.statSync(path, { throwIfNoEntry: false });
+    const descriptorStats = fs.fstatSync(descriptor);
+    return pathStats?.ino === descriptorStats.ino && pathStats.dev === descriptorStats.dev;
   } catch {
     return true;
   }
@@ -150,7 +150,7 @@ export class StandardOutput implements DestinationStream {
 
 /** How long a write waits for a full pipe, and its polling interval. */
 const FULL_PIPE_WAIT_MS = 50;
-const FULL_PIPE_STEP_MS = 5;
+const FULL_PIPE_POLL_MS = 5;
 
 /** Writes lines to a descriptor. After a partial write, the next line starts with a newline. */
 class LineWriter {
@@ -174,8 +174,8 @@ class LineWriter {
         if ((error as NodeJS.ErrnoException).code !== "EAGAIN") break;
         this.#isPipeStuck ||= waitedMs >= FULL_PIPE_WAIT_MS;
         if (this.#isPipeStuck) break;
-        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_STEP_MS);
-        waitedMs += FULL_PIPE_STEP_MS;
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_POLL_MS);
+        waitedMs += FULL_PIPE_POLL_MS;
       }
     }
     if (written > 0) this.#isLastLinePartial = written < bytes.length;
@@ -192,7 +192,7 @@ function removeInterruptedRotation(path: string): void {
   try {
     const rotatedBytes = fs.statSync(rotated).size;
     if (rotatedBytes === 0 || fs.statSync(path).size < rotatedBytes) return;
-    const length = Math.min(COMPARED_BYTES, rotatedBytes);
+    const length = Math.min(DUPLICATE_CHECK_BYTES, rotatedBytes);
     const isDuplicate = [0, rotatedBytes - length].every((at) =>
       readAt(rotated, at, length).equals(readAt(path, at, length)),
     );

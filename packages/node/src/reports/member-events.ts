@@ -10,7 +10,7 @@ export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView):
   const events: EventDraft[] = [];
   const hasChanged = before.configurationIndex !== after.configurationIndex;
   if (hasChanged && !onlyAddsOrigin(before.configuration, after.configuration)) {
-    events.push(membersChanged(before, after), ...promotions(before, after));
+    events.push(membersChangedEvent(before, after), ...promotionEvents(before, after));
   }
   if (isRetired(after, nodeId) && !isRetired(before, nodeId)) {
     events.push(retiredEvent(after.configurationIndex));
@@ -23,8 +23,8 @@ export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView):
  * id of the cluster's history.
  */
 function onlyAddsOrigin(before: Configuration, after: Configuration): boolean {
-  const getsOrigin = before.origin === undefined && after.origin !== undefined;
-  return getsOrigin && memberText(before) === memberText(after);
+  const isOriginAdded = before.origin === undefined && after.origin !== undefined;
+  return isOriginAdded && memberText(before) === memberText(after);
 }
 
 /** This node was removed from the cluster, at or before the configuration in entry `index`. */
@@ -57,18 +57,18 @@ export function addressMismatchEvent(
   return { kind: "peerConnected", severity: "warning", text, details };
 }
 
-function membersChanged(before: RaftView, after: RaftView): EventDraft {
+function membersChangedEvent(before: RaftView, after: RaftView): EventDraft {
   const { configuration, configurationIndex: index } = after;
-  const isUndone = index < before.configurationIndex;
+  const isReverted = index < before.configurationIndex;
   const addressChanges = configuration.addresses.flatMap(({ id, address }) => {
     const old = before.configuration.addresses.find((member) => member.id === id);
     return old === undefined || old.address === address ? [] : [`; ${id} is now at ${address}`];
   });
-  const what = isUndone ? "reverted to" : "adopted";
+  const verb = isReverted ? "reverted to" : "adopted";
   return {
     kind: "membersChanged",
-    severity: isUndone ? "warning" : "info",
-    text: `${what} the configuration in entry ${index}: ${memberText(configuration)}${addressChanges.join("")}`,
+    severity: isReverted ? "warning" : "info",
+    text: `${verb} the configuration in entry ${index}: ${memberText(configuration)}${addressChanges.join("")}`,
     details: {
       index,
       leaderId: after.leaderId,
@@ -86,12 +86,12 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
  * `n1 n2 n3 to n1 n2 n4, non-voting n5`.
  */
 export function memberText({ voters, votersOutgoing, learners }: Configuration): string {
-  const from = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;
+  const outgoingText = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;
   const learnersText = learners.length === 0 ? "" : `, non-voting ${learners.join(" ")}`;
-  return `${from}${voters.join(" ")}${learnersText}`;
+  return `${outgoingText}${voters.join(" ")}${learnersText}`;
 }
 
-function promotions(before: RaftView, after: RaftView): EventDraft[] {
+function promotionEvents(before: RaftView, after: RaftView): EventDraft[] {
   return after.configuration.voters
     .filter((id) => before.configuration.learners.includes(id))
     .map((id) => ({

@@ -3,20 +3,20 @@ import { join } from "node:path";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../storage/contracts/schema.ts";
 
-/** Exists in the data directory during a startup that takes longer than {@link INTERVAL_MS}. */
+/** Exists in the data directory during a startup that takes longer than {@link UPDATE_INTERVAL_MS}. */
 export const START_PROGRESS_FILE = "starting.json";
 
 /** Interval between updates. A startup that finishes within the first interval writes no file. */
-const INTERVAL_MS = 250;
+const UPDATE_INTERVAL_MS = 250;
 
 /** Every update is padded to this size, so that it overwrites the previous one completely. */
-const TEXT_BYTES = 127;
+const PADDED_UPDATE_BYTES = 127;
 
 /**
  * Startup counts as making progress if the process uses more than this much CPU time in an
  * interval. The threshold is above 0 because the progress reports themselves use some CPU.
  */
-const IDLE_CPU_MS = 5;
+const IDLE_CPU_MAX_MS = 5;
 
 /**
  * Resource usage of this process so far: CPU time of all threads, and reads that reached a disk.
@@ -32,9 +32,9 @@ function processUsage(): ResourceUsage {
 }
 
 /** The parts that are loaded concurrently at startup, with their relative cost per byte. */
-const COSTS = { log: 1, snapshot: 1 } as const;
+const LOAD_COST_PER_BYTE = { log: 1, snapshot: 1 } as const;
 
-type StartPart = keyof typeof COSTS;
+type StartPart = keyof typeof LOAD_COST_PER_BYTE;
 
 const LABELS: Readonly<Record<StartPart, string>> = {
   log: "reading its log",
@@ -57,7 +57,7 @@ export class StartProgress {
   readonly #clock: Clock;
   readonly #path: string;
   readonly #bytesRead: Record<StartPart, number> = { log: 0, snapshot: 0 };
-  #totals: BytesByPart | null = null;
+  #totalBytes: BytesByPart | null = null;
   #percent = 0;
   /**
    * The number of updates so far, written as `moves`. It makes the file change even while the
@@ -65,17 +65,17 @@ export class StartProgress {
    */
   #updateCount = 0;
   #lastByteCounts = "0,0";
-  readonly #usage: () => ResourceUsage;
+  readonly #readUsage: () => ResourceUsage;
   #lastUsage: ResourceUsage;
   #hasWritten = false;
   #timer: Timer;
 
-  constructor(directory: string, clock: Clock, usage: () => ResourceUsage = processUsage) {
+  constructor(directory: string, clock: Clock, readUsage: () => ResourceUsage = processUsage) {
     this.#directory = directory;
     this.#clock = clock;
     this.#path = join(directory, START_PROGRESS_FILE);
-    this.#usage = usage;
-    this.#lastUsage = usage();
+    this.#readUsage = readUsage;
+    this.#lastUsage = readUsage();
     this.#timer = this.#schedule();
   }
 
@@ -96,7 +96,7 @@ export class StartProgress {
   }
 
   #schedule(): Timer {
-    return this.#clock.after(INTERVAL_MS, () => {
+    return this.#clock.after(UPDATE_INTERVAL_MS, () => {
       this.#timer = this.#schedule();
       if (this.#hasProgressed()) this.#write();
     });
@@ -106,9 +106,9 @@ export class StartProgress {
   #hasProgressed(): boolean {
     const { log, snapshot } = this.#bytesRead;
     const byteCounts = [log, snapshot].join();
-    const usage = this.#usage();
+    const usage = this.#readUsage();
     const isWorking =
-      usage.cpuMs - this.#lastUsage.cpuMs > IDLE_CPU_MS ||
+      usage.cpuMs - this.#lastUsage.cpuMs > IDLE_CPU_MAX_MS ||
       usage.diskReads > this.#lastUsage.diskReads;
     const hasProgressed = isWorking || byteCounts !== this.#lastByteCounts;
     this.#lastUsage = usage;
@@ -118,7 +118,7 @@ export class StartProgress {
 
   #write(): void {
     this.#updateCount += 1;
-    const totals = (this.#totals ??= this.#measure());
+    const totals = (this.#totalBytes ??= this.#measureFileSizes());
     this.#percent = Math.max(this.#percent, percentOf(this.#bytesRead, totals));
     const part = PARTS.find((each) => this.#bytesRead[each] < totals[each]) ?? "snapshot";
     const fields = {
@@ -128,23 +128,23 @@ export class StartProgress {
       moves: this.#updateCount,
     };
     // Fails silently if the disk is full or the directory does not exist yet.
-    const isWritten = tryOrDefault(() => this.#replace(JSON.stringify(fields)), false);
+    const isWritten = tryOrDefault(() => this.#overwriteFile(JSON.stringify(fields)), false);
     this.#hasWritten ||= isWritten;
   }
 
   /** Overwrites without truncating, so that a concurrent reader never sees an empty file. */
-  #replace(text: string): boolean {
+  #overwriteFile(text: string): boolean {
     // Opened by name each time, because another process that failed to start may have removed it.
     const file = openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600);
     try {
-      writeSync(file, `${text.padEnd(TEXT_BYTES)}\n`, 0);
+      writeSync(file, `${text.padEnd(PADDED_UPDATE_BYTES)}\n`, 0);
       return true;
     } finally {
       closeSync(file);
     }
   }
 
-  #measure(): BytesByPart {
+  #measureFileSizes(): BytesByPart {
     const folder = join(this.#directory, SNAPSHOTS_FOLDER);
     const names = tryOrDefault(() => readdirSync(folder), []).filter((name) =>
       name.endsWith(".snap"),
@@ -156,12 +156,12 @@ export class StartProgress {
 }
 
 /** At most 99: startup is complete only when the node replies. */
-function percentOf(read: BytesByPart, totals: BytesByPart): number {
+function percentOf(bytesRead: BytesByPart, totals: BytesByPart): number {
   let doneCost = 0;
   let totalCost = 0;
   for (const part of PARTS) {
-    doneCost += COSTS[part] * Math.min(read[part], totals[part]);
-    totalCost += COSTS[part] * totals[part];
+    doneCost += LOAD_COST_PER_BYTE[part] * Math.min(bytesRead[part], totals[part]);
+    totalCost += LOAD_COST_PER_BYTE[part] * totals[part];
   }
   return totalCost === 0 ? 0 : Math.min(99, Math.floor((100 * doneCost) / totalCost));
 }
@@ -170,10 +170,10 @@ function sizeOf(path: string): number {
   return tryOrDefault(() => statSync(path).size, 0);
 }
 
-function tryOrDefault<Result>(action: () => Result, otherwise: Result): Result {
+function tryOrDefault<Result>(action: () => Result, fallback: Result): Result {
   try {
     return action();
   } catch {
-    return otherwise;
+    return fallback;
   }
 }

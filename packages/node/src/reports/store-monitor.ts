@@ -3,11 +3,11 @@ import type { EffectiveConfig } from "../config/settings.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { chargedBytes } from "../kv/state/store-limits.ts";
+import { bytesAgainstQuota } from "../kv/state/store-limits.ts";
 import type { Telemetry } from "./telemetry.ts";
 
 /** Fraction of the quota at which the store is reported as nearly full. */
-const WARNING_FRACTION = 0.8;
+const NEARLY_FULL_FRACTION = 0.8;
 
 interface Dependencies {
   readonly config: EffectiveConfig;
@@ -39,7 +39,7 @@ export class StoreMonitor {
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
     this.#reportFullness();
-    if (result.isConfirmed === true) this.#clearAlarm(index);
+    if (result.isConfirmed === true) this.#clearDivergenceAlarm(index);
     const { leaderId } = this.#node.driver.view();
     if (result.difference === null || leaderId === null || this.differsFrom === leaderId) return;
     this.differsFrom = leaderId;
@@ -64,7 +64,7 @@ export class StoreMonitor {
    * happens when a diverged node becomes the leader itself. The divergence is still reported then,
    * because the other members now differ from their leader and raise the alarm.
    */
-  #clearAlarm(index: number): void {
+  #clearDivergenceAlarm(index: number): void {
     if (this.differsFrom === null) return;
     this.differsFrom = null;
     this.#node.telemetry.emit({
@@ -77,21 +77,22 @@ export class StoreMonitor {
 
   #reportFullness(): void {
     const { store, config, telemetry } = this.#node;
-    const usedBytes = chargedBytes(store, config.storeLimits);
+    const usedBytes = bytesAgainstQuota(store, config.storeLimits);
     const { maxBytes } = config.storeLimits;
-    const level = usedBytes >= maxBytes ? 2 : usedBytes >= WARNING_FRACTION * maxBytes ? 1 : 0;
-    if (level === this.#reportedFullness) return;
-    this.#reportedFullness = level;
-    const used = `${usedBytes} of ${maxBytes} bytes (--store-max-bytes)`;
+    const fullness =
+      usedBytes >= maxBytes ? 2 : usedBytes >= NEARLY_FULL_FRACTION * maxBytes ? 1 : 0;
+    if (fullness === this.#reportedFullness) return;
+    this.#reportedFullness = fullness;
+    const usageText = `${usedBytes} of ${maxBytes} bytes (--store-max-bytes)`;
     const texts = [
-      `has free space in its store again: ${used}`,
-      `has a nearly full store: ${used}; puts will be refused once it is full`,
-      `has a full store: ${used}; puts are refused until keys are deleted`,
+      `has free space in its store again: ${usageText}`,
+      `has a nearly full store: ${usageText}; puts will be refused once it is full`,
+      `has a full store: ${usageText}; puts are refused until keys are deleted`,
     ] as const;
     telemetry.emit({
-      kind: (["storeHasSpace", "storeNearlyFull", "storeFull"] as const)[level],
-      severity: level === 0 ? "good" : level === 1 ? "warning" : "bad",
-      text: texts[level],
+      kind: (["storeHasSpace", "storeNearlyFull", "storeFull"] as const)[fullness],
+      severity: fullness === 0 ? "good" : fullness === 1 ? "warning" : "bad",
+      text: texts[fullness],
       details: { usedBytes, maxBytes },
     });
   }

@@ -20,7 +20,7 @@ export interface SubscriptionOptions {
 }
 
 /** Interval between keep-alive ticks on an idle stream. */
-const TICK_MS = 500;
+const KEEP_ALIVE_INTERVAL_MS = 500;
 
 /** Backpressure: nothing is sent while more than this is queued. */
 const CONGESTED_BYTES = 256 * 1024;
@@ -36,95 +36,98 @@ const EVENTS_MAX_COUNT = 256;
 export class Subscription implements TelemetryListener {
   readonly #options: SubscriptionOptions;
   readonly #requestId: RequestId;
-  readonly #stateIntervalMs: number;
-  #sequence: number;
+  readonly #statusIntervalMs: number;
+  #lastSentEventSequence: number;
   #lastStatus: NodeStatus | null = null;
-  #lastStateMs = Number.NEGATIVE_INFINITY;
+  #lastStatusAtMs = Number.NEGATIVE_INFINITY;
   #lastSentMs = Number.NEGATIVE_INFINITY;
-  #hasUnsentState = true;
-  #pumpScheduled = false;
-  #stateTimer: Timer | null = null;
-  #tickTimer: Timer | null = null;
+  #hasUnsentStatus = true;
+  #isSendScheduled = false;
+  #statusTimer: Timer | null = null;
+  #keepAliveTimer: Timer | null = null;
   #ended = false;
 
   constructor(options: SubscriptionOptions) {
     const { request, events, bootId } = options;
     this.#options = options;
     this.#requestId = request.requestId;
-    this.#stateIntervalMs = 1000 / Math.min(50, Math.max(1, request.stateRateMaxHz));
+    this.#statusIntervalMs = 1000 / Math.min(50, Math.max(1, request.stateRateMaxHz));
     const resumes = request.resume !== null && request.resume.bootId === bootId;
-    this.#sequence = resumes
+    this.#lastSentEventSequence = resumes
       ? Math.min(request.resume.sequence, events.newestSequence)
       : events.sequenceBefore(request.eventBacklogMax);
   }
 
   /** Sends the full status, then updates. */
   start(): void {
-    this.#pump();
-    this.#armTick();
+    this.#sendPending();
+    this.#scheduleKeepAlive();
   }
 
   /** Resumes sending after the sink has drained. */
   onDrain(): void {
-    this.#pump();
+    this.#sendPending();
   }
 
   onStateChanged(): void {
-    if (this.#hasUnsentState) return;
-    this.#hasUnsentState = true;
-    this.#armState();
+    if (this.#hasUnsentStatus) return;
+    this.#hasUnsentStatus = true;
+    this.#scheduleStatusUpdate();
   }
 
   onEvents(): void {
-    this.#schedulePump();
+    this.#scheduleSend();
   }
 
   end(): void {
     this.#ended = true;
-    this.#stateTimer?.cancel();
-    this.#tickTimer?.cancel();
+    this.#statusTimer?.cancel();
+    this.#keepAliveTimer?.cancel();
   }
 
-  #schedulePump(): void {
-    if (this.#pumpScheduled) return;
-    this.#pumpScheduled = true;
+  #scheduleSend(): void {
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
     this.#options.clock.soon(() => {
-      this.#pumpScheduled = false;
-      this.#pump();
+      this.#isSendScheduled = false;
+      this.#sendPending();
     });
   }
 
-  #pump(): void {
+  #sendPending(): void {
     if (this.#ended || this.#options.sink.queuedBytes > CONGESTED_BYTES) return;
     this.#sendEvents();
-    this.#sendState();
+    this.#sendStatus();
   }
 
   #sendEvents(): void {
     const { events, sink } = this.#options;
-    while (this.#sequence < events.newestSequence && sink.queuedBytes <= CONGESTED_BYTES) {
-      const { events: next, lost } = events.since(this.#sequence, EVENTS_MAX_COUNT);
+    while (
+      this.#lastSentEventSequence < events.newestSequence &&
+      sink.queuedBytes <= CONGESTED_BYTES
+    ) {
+      const { events: batch, lost } = events.since(this.#lastSentEventSequence, EVENTS_MAX_COUNT);
       if (lost > 0) {
         this.#send({ type: "StreamGap", requestId: this.#requestId, lost });
         this.#lastStatus = null;
       }
-      this.#sequence = next.at(-1)?.sequence ?? events.newestSequence;
-      if (this.#lastStatus === null) this.#sendWholeState();
-      this.#send({ type: "StreamEvents", requestId: this.#requestId, events: next });
+      this.#lastSentEventSequence = batch.at(-1)?.sequence ?? events.newestSequence;
+      if (this.#lastStatus === null) this.#sendFullStatus();
+      this.#send({ type: "StreamEvents", requestId: this.#requestId, events: batch });
     }
   }
 
-  #sendState(): void {
+  #sendStatus(): void {
     if (this.#lastStatus === null) {
-      this.#sendWholeState();
-    } else if (this.#hasUnsentState) {
-      const waitMs = this.#lastStateMs + this.#stateIntervalMs - this.#options.clock.nowMs();
-      if (waitMs > 0) this.#armState();
+      this.#sendFullStatus();
+    } else if (this.#hasUnsentStatus) {
+      const waitMs = this.#lastStatusAtMs + this.#statusIntervalMs - this.#options.clock.nowMs();
+      if (waitMs > 0) this.#scheduleStatusUpdate();
       else this.#sendDelta(this.#lastStatus);
     }
   }
 
-  #sendWholeState(): void {
+  #sendFullStatus(): void {
     const status = this.#takeStatus(0);
     this.#send({ type: "StreamState", requestId: this.#requestId, status });
   }
@@ -132,7 +135,7 @@ export class Subscription implements TelemetryListener {
   #sendDelta(before: NodeStatus): void {
     // A slightly stale cached status is fine: every Raft tick triggers another delta, which carries
     // any change missed here.
-    const changed = changedFields(before, this.#takeStatus(this.#stateIntervalMs / 2));
+    const changed = changedFields(before, this.#takeStatus(this.#statusIntervalMs / 2));
     if (Object.keys(changed).length === 0) return;
     this.#send({ type: "StreamDelta", requestId: this.#requestId, changed });
   }
@@ -140,8 +143,8 @@ export class Subscription implements TelemetryListener {
   #takeStatus(maxAgeMs: number): NodeStatus {
     const status = this.#options.status(maxAgeMs);
     this.#lastStatus = status;
-    this.#lastStateMs = this.#options.clock.nowMs();
-    this.#hasUnsentState = false;
+    this.#lastStatusAtMs = this.#options.clock.nowMs();
+    this.#hasUnsentStatus = false;
     return status;
   }
 
@@ -150,27 +153,27 @@ export class Subscription implements TelemetryListener {
     this.#options.sink.send(message);
   }
 
-  #armState(): void {
-    if (this.#stateTimer !== null || this.#ended) return;
+  #scheduleStatusUpdate(): void {
+    if (this.#statusTimer !== null || this.#ended) return;
     const { clock } = this.#options;
-    const waitMs = this.#lastStateMs + this.#stateIntervalMs - clock.nowMs();
-    this.#stateTimer = clock.after(Math.max(0, waitMs), () => {
-      this.#stateTimer = null;
-      this.#pump();
+    const waitMs = this.#lastStatusAtMs + this.#statusIntervalMs - clock.nowMs();
+    this.#statusTimer = clock.after(Math.max(0, waitMs), () => {
+      this.#statusTimer = null;
+      this.#sendPending();
     });
   }
 
-  #armTick(): void {
+  #scheduleKeepAlive(): void {
     if (this.#ended) return;
     const { clock, sink } = this.#options;
-    this.#tickTimer = clock.after(TICK_MS, () => {
-      this.#pump();
-      const idle = clock.nowMs() - this.#lastSentMs >= TICK_MS / 2;
+    this.#keepAliveTimer = clock.after(KEEP_ALIVE_INTERVAL_MS, () => {
+      this.#sendPending();
+      const idle = clock.nowMs() - this.#lastSentMs >= KEEP_ALIVE_INTERVAL_MS / 2;
       if (idle && sink.queuedBytes <= CONGESTED_BYTES) {
         const monotonicMs = Math.round(clock.nowMs());
         this.#send({ type: "StreamTick", requestId: this.#requestId, monotonicMs });
       }
-      this.#armTick();
+      this.#scheduleKeepAlive();
     });
   }
 }
@@ -195,11 +198,11 @@ export type SharedStatus = (maxAgeMs: number) => NodeStatus;
  * Caches the status for all streams. Building the status is most of the work that a connected
  * dashboard causes on a node.
  */
-export function shareStatus(assemble: () => NodeStatus, clock: Clock): SharedStatus {
+export function shareStatus(buildStatus: () => NodeStatus, clock: Clock): SharedStatus {
   let last: { readonly status: NodeStatus; readonly atMs: number } | null = null;
   return (maxAgeMs) => {
     const atMs = clock.nowMs();
-    if (last === null || atMs - last.atMs >= maxAgeMs) last = { status: assemble(), atMs };
+    if (last === null || atMs - last.atMs >= maxAgeMs) last = { status: buildStatus(), atMs };
     return last.status;
   };
 }

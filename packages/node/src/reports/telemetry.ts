@@ -65,21 +65,21 @@ interface Dependencies {
 export class Telemetry implements DriverObserver<KvResult> {
   readonly events: EventRing = new EventRing();
   /** Derives events from the driver's steps. It is a separate observer of the driver. */
-  readonly source: EventSource;
+  readonly eventSource: EventSource;
   /** Counts the messages from each peer. It is also a separate observer of the driver. */
-  readonly rates: MessageRates;
+  readonly messageRates: MessageRates;
   #readsServed = 0;
   #requestsFailed = 0;
   #writesApplied = 0;
   readonly #node: Dependencies;
   readonly #listeners = new Set<TelemetryListener>();
-  readonly #persistMs = new LatencyWindow();
-  readonly #commitMs = new LatencyWindow();
+  readonly #persistLatencies = new LatencyWindow();
+  readonly #commitLatencies = new LatencyWindow();
 
   constructor(node: Dependencies) {
     this.#node = node;
-    this.rates = new MessageRates(node.clock);
-    this.source = new EventSource({
+    this.messageRates = new MessageRates(node.clock);
+    this.eventSource = new EventSource({
       nodeId: node.identity.nodeId,
       clock: node.clock,
       persistSlowMs: 2 * node.identity.heartbeatIntervalMs,
@@ -107,8 +107,8 @@ export class Telemetry implements DriverObserver<KvResult> {
       monotonicMs: Math.round(clock.nowMs()),
     });
     const { kind, severity, term, text, details } = event;
-    const warns = severity === "warning" || severity === "bad";
-    const level = kind === "committed" ? "debug" : warns ? "warn" : "info";
+    const isWarning = severity === "warning" || severity === "bad";
+    const level = kind === "committed" ? "debug" : isWarning ? "warn" : "info";
     log[level]({ event: kind, term, ...details }, text);
     for (const listener of this.#listeners) listener.onEvents();
     return event;
@@ -124,15 +124,21 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   /** A write at this leader was applied, `durationMs` after it was proposed. */
   noteCommit(durationMs: number): void {
-    this.#commitMs.add(durationMs);
+    this.#commitLatencies.add(durationMs);
     this.#node.meter?.onCommit(durationMs);
   }
 
   /** Totals since the process started, and recent latencies. */
   counters(): TelemetryCounters {
     const nowMs = this.#node.clock.nowMs();
-    const [persistP50Ms = null, persistP99Ms = null] = this.#persistMs.percentiles([50, 99], nowMs);
-    const [commitP50Ms = null, commitP99Ms = null] = this.#commitMs.percentiles([50, 99], nowMs);
+    const [persistP50Ms = null, persistP99Ms = null] = this.#persistLatencies.percentiles(
+      [50, 99],
+      nowMs,
+    );
+    const [commitP50Ms = null, commitP99Ms = null] = this.#commitLatencies.percentiles(
+      [50, 99],
+      nowMs,
+    );
     return {
       subscribers: this.#listeners.size,
       writesApplied: this.#writesApplied,
@@ -150,7 +156,7 @@ export class Telemetry implements DriverObserver<KvResult> {
   }
 
   onPersisted(_batch: PersistBatch, durationMs: number): void {
-    this.#persistMs.add(durationMs);
+    this.#persistLatencies.add(durationMs);
   }
 
   onApplied(_entry: LogEntry, result: KvResult | null): void {
@@ -181,7 +187,7 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   /** Emits pending events and cancels the timers. */
   stop(): void {
-    this.source.stop();
+    this.eventSource.stop();
   }
 }
 

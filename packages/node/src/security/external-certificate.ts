@@ -7,14 +7,16 @@ import { assert } from "../raft/index.ts";
 import type { ExpiringCredential } from "./expiry.ts";
 import { formatTime } from "./expiry.ts";
 import type { CertificateHolder } from "./own-certificate.ts";
-import { crlPeriod } from "./revocation-list.ts";
+import { crlValidityPeriod } from "./revocation-list.ts";
 import type { TlsFile } from "./tls-files.ts";
 import { fileError } from "./tls-files.ts";
 import type { TlsCredentials, TlsIdentity } from "./tls-identity.ts";
 import { trialHandshake } from "./trial-handshake.ts";
 
 /** OpenSSL's reasons for refusing a certificate: the file at fault, the problem and the remedy. */
-const REFUSALS: Readonly<Record<string, readonly [TlsFile["setting"], string, string]>> = {
+const PROBLEMS_BY_OPENSSL_CODE: Readonly<
+  Record<string, readonly [TlsFile["setting"], string, string]>
+> = {
   INVALID_PURPOSE: [
     "tls-cert",
     "cannot be used by both a server and a client",
@@ -46,29 +48,30 @@ export async function checkExternalCertificate(
     certFile !== undefined && keyFile !== undefined && caFile !== undefined,
     "a file is unread",
   );
-  const presented = parseCertificates(certFile);
-  const trusted = parseCertificates(caFile);
-  const [leaf] = presented;
+  const presentedChain = parseCertificates(certFile);
+  const trustedCas = parseCertificates(caFile);
+  const [leaf] = presentedChain;
   const key = parsePrivateKey(keyFile);
   if (!leaf.checkPrivateKey(key)) {
     const problem = `is not the key of the first certificate in ${certFile.path}`;
     throw fileError(keyFile, problem, "a certificate and the key that it was issued for");
   }
-  checkName(certFile, leaf, holder);
-  const issuers = findIssuerChain(leaf, [...trusted, ...presented.slice(1)], nowMs);
+  checkNodeIdentityUri(certFile, leaf, holder);
+  const issuers = findIssuerChain(leaf, [...trustedCas, ...presentedChain.slice(1)], nowMs);
   const [signer] = issuers;
-  if (signer === undefined || !issuers.some((each) => trusted.includes(each) && isRoot(each))) {
+  if (signer === undefined || !issuers.some((each) => trustedCas.includes(each) && isRoot(each))) {
     const remedy = "put the root CA in tls-ca, and intermediate CAs after the node's certificate";
     throw fileError(certFile, `does not lead to a root CA in ${caFile.path}`, remedy);
   }
-  const fileOf = (each: X509Certificate): TlsFile => (trusted.includes(each) ? caFile : certFile);
+  const fileOf = (each: X509Certificate): TlsFile =>
+    trustedCas.includes(each) ? caFile : certFile;
   for (const each of [leaf, ...issuers]) checkValidityPeriod(fileOf(each), each, nowMs);
   const credentials: TlsCredentials = {
-    ca: trusted.map(String),
+    ca: trustedCas.map(String),
     // Put currently valid certificates first, because the chain may have several certificates for
     // the same CA. A peer keeps only the first certificate of each CA, and later uses that
     // certificate to check that the open connection is still trusted.
-    cert: presented
+    cert: presentedChain
       .filter(({ validTo }) => Date.parse(validTo) > nowMs)
       .toSorted((a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)))
       .join(""),
@@ -79,14 +82,14 @@ export async function checkExternalCertificate(
   const leafExpiry = expiryOf(certFile, leaf);
   const caExpiries = issuers.map((each) => expiryOf(fileOf(each), each));
   const crlExpiries = (credentials.crl ?? []).flatMap((list): ExpiringCredential[] => {
-    const period = crlPeriod(list);
+    const period = crlValidityPeriod(list);
     const subject = `a revocation list in ${crlFile?.path}`;
     const remedy = "replace it, because an expired list refuses every certificate";
     return period === null ? [] : [{ kind: "crl", subject, remedy, ...period }];
   });
   const facts = {
-    signerId: idOf(signer),
-    trustedIds: trusted.map(idOf),
+    signerId: caIdOf(signer),
+    trustedIds: trustedCas.map(caIdOf),
     certificateExpiresAtMs: leafExpiry.expiresAtMs,
     caExpiresAtMs: earliestExpiry(caExpiries),
     crlExpiresAtMs: crlExpiries.length === 0 ? null : earliestExpiry(crlExpiries),
@@ -104,14 +107,14 @@ async function checkHandshake(
   certFile: TlsFile,
   crlFile: TlsFile = certFile,
 ): Promise<Pick<TlsIdentity, "revoked">> {
-  const refusal = await trialHandshake(credentials);
-  if (refusal === null) return {};
-  if (refusal === "CERT_REVOKED") {
+  const opensslCode = await trialHandshake(credentials);
+  if (opensslCode === null) return {};
+  if (opensslCode === "CERT_REVOKED") {
     return { revoked: fileError(certFile, "is revoked by tls-crl", "a new certificate") };
   }
-  const [setting, problem, remedy] = REFUSALS[refusal] ?? [
+  const [setting, problem, remedy] = PROBLEMS_BY_OPENSSL_CODE[opensslCode] ?? [
     "tls-cert",
-    `is refused in a TLS 1.3 handshake (${refusal})`,
+    `is refused in a TLS 1.3 handshake (${opensslCode})`,
     "see the requirements in docs/guides/certificates.md",
   ];
   throw fileError(setting === "tls-crl" ? crlFile : certFile, problem, remedy);
@@ -120,7 +123,7 @@ async function checkHandshake(
 function expiryOf({ path }: TlsFile, certificate: X509Certificate): ExpiringCredential {
   return {
     kind: isAuthority(certificate) ? "ca" : "certificate",
-    subject: `${isAuthority(certificate) ? `CA ${idOf(certificate)}` : "the certificate"} in ${path}`,
+    subject: `${isAuthority(certificate) ? `CA ${caIdOf(certificate)}` : "the certificate"} in ${path}`,
     remedy: "replace it",
     validFromMs: Date.parse(certificate.validFrom),
     expiresAtMs: Date.parse(certificate.validTo),
@@ -161,7 +164,7 @@ function parsePrivateKey(file: TlsFile): KeyObject {
   }
 }
 
-function checkName(
+function checkNodeIdentityUri(
   file: TlsFile,
   leaf: X509Certificate,
   { nodeId, clusterId }: CertificateHolder,
@@ -171,10 +174,10 @@ function checkName(
     .split(", ")
     .filter((name) => /^URI:"?quorate:/u.test(name))
     .map((name) => name.slice("URI:".length));
-  const wanted = uriOf(nameOfMember(nodeId));
-  if (uris.length === 1 && (uris[0] === wanted || uris[0] === uriOf(nodeId))) return;
+  const expectedUri = uriOf(nameOfMember(nodeId));
+  if (uris.length === 1 && (uris[0] === expectedUri || uris[0] === uriOf(nodeId))) return;
   const problem = uris.length === 0 ? "has no quorate:// name" : `is for ${uris.join(" and ")}`;
-  const remedy = `a certificate whose only quorate:// name is URI:${wanted} (subjectAltName)`;
+  const remedy = `a certificate whose only quorate:// name is URI:${expectedUri} (subjectAltName)`;
   throw fileError(file, problem, remedy);
 }
 
@@ -202,13 +205,13 @@ function isRoot(certificate: X509Certificate): boolean {
 function checkValidityPeriod(file: TlsFile, certificate: X509Certificate, nowMs: number): void {
   const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   if (fromMs <= nowMs && nowMs < toMs) return;
-  const what = isAuthority(certificate) ? "a CA" : "a certificate";
-  const when =
+  const certificateKind = isAuthority(certificate) ? "a CA" : "a certificate";
+  const validityText =
     nowMs < fromMs ? `is valid only from ${formatTime(fromMs)}` : `expired on ${formatTime(toMs)}`;
-  const problem = `has ${what} that ${when}`;
+  const problem = `has ${certificateKind} that ${validityText}`;
   throw fileError(file, problem, "a current certificate, or correct the clock");
 }
 
-function idOf({ publicKey }: X509Certificate): string {
+function caIdOf({ publicKey }: X509Certificate): string {
   return authorityId(publicKey.export({ type: "spki", format: "der" }));
 }

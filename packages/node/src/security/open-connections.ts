@@ -4,13 +4,13 @@ import type { Connection, NetworkStack, StackTimer } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
 import type { TlsCredentials } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
-import { losesTrust, TrustCheck } from "./trust-check.ts";
+import { mayInvalidateCertificates, TrustCheck } from "./trust-check.ts";
 
 /**
  * Interval between checks for expired certificates. Expiry depends on the wall clock, which may
  * jump, so it is polled.
  */
-const EXPIRY_CHECK_MS = 1000;
+const EXPIRY_CHECK_INTERVAL_MS = 1000;
 /** Certificate chains verified per event loop iteration. Each takes up to a millisecond. */
 const CHAINS_PER_TURN = 8;
 /** Well beyond the deadline of any handshake. */
@@ -44,7 +44,7 @@ export class OpenConnections {
   readonly #plaintext = new Set<TrackedConnection>();
   readonly #withCertificate = new Set<TrackedConnection>();
   /** The connections whose certificates `#trust` has yet to check. */
-  #unchecked = new Set<TrackedConnection>();
+  #awaitingTrustCheck = new Set<TrackedConnection>();
   /**
    * The check against the current CAs and revocation lists. Null until a CA is removed, or a
    * revocation list changes.
@@ -58,7 +58,7 @@ export class OpenConnections {
   #recheckAtMs = Infinity;
   readonly #unsubscribe: (() => void) | undefined;
   #expiryTimer: StackTimer | null = null;
-  #trustTimer: StackTimer | null = null;
+  #nextBatchTimer: StackTimer | null = null;
 
   constructor(options: OpenConnectionsOptions) {
     const { tls } = options;
@@ -77,14 +77,16 @@ export class OpenConnections {
     group.add(connection);
     connection.onceClosed(() => {
       group.delete(connection);
-      this.#unchecked.delete(connection);
+      this.#awaitingTrustCheck.delete(connection);
     });
     if (!connection.isEncrypted) return;
     this.#checkExpirySoon();
     // Check a new connection too if the trusted CAs or revocation lists changed recently: its
     // handshake may have used the old ones.
-    const sinceMs = this.#trust?.sinceMs ?? -Infinity;
-    if (this.#options.stack.nowMs() - sinceMs < HANDSHAKE_MAX_MS) this.#checkTrust(connection);
+    const trustChangedAtMs = this.#trust?.sinceMs ?? -Infinity;
+    if (this.#options.stack.nowMs() - trustChangedAtMs < HANDSHAKE_MAX_MS) {
+      this.#checkTrust(connection);
+    }
   }
 
   /** Closes all plaintext connections, and returns their number. */
@@ -117,19 +119,19 @@ export class OpenConnections {
     this.#unsubscribe?.();
     this.#withCertificate.clear();
     this.#expiryTimer?.cancel();
-    this.#trustTimer?.cancel();
+    this.#nextBatchTimer?.cancel();
   }
 
   #checkExpirySoon(): void {
     if (this.#expiryTimer !== null || this.#withCertificate.size === 0) return;
-    this.#expiryTimer = this.#options.stack.after(EXPIRY_CHECK_MS, () => {
+    this.#expiryTimer = this.#options.stack.after(EXPIRY_CHECK_INTERVAL_MS, () => {
       const nowMs = this.#options.wallMs();
       for (const connection of this.#withCertificate) {
         if (nowMs > (connection.remoteIdentity?.expiresAtMs ?? 0)) {
           this.#close(connection, "has expired");
         }
       }
-      if (nowMs >= this.#recheckAtMs) this.#checkAll();
+      if (nowMs >= this.#recheckAtMs) this.#recheckTrustOfAll();
       this.#expiryTimer = null;
       this.#checkExpirySoon();
     });
@@ -137,29 +139,29 @@ export class OpenConnections {
   }
 
   #onCredentialsChanged(before: TlsCredentials, after: TlsCredentials): void {
-    if (this.#trust === null && !losesTrust(before, after)) return;
+    if (this.#trust === null && !mayInvalidateCertificates(before, after)) return;
     // Update the check even if a CA was only added. For `HANDSHAKE_MAX_MS` after a change, new
     // connections are checked too, and the old check would reject certificates from the new CA.
     this.#trust = { check: new TrustCheck(after), sinceMs: this.#options.stack.nowMs() };
-    const changeMs = this.#trust.check.nextChangeMs(this.#options.wallMs());
-    this.#recheckAtMs = Math.min(this.#recheckAtMs, changeMs);
-    if (losesTrust(before, after)) this.#checkAll();
+    const nextCaChangeMs = this.#trust.check.nextChangeMs(this.#options.wallMs());
+    this.#recheckAtMs = Math.min(this.#recheckAtMs, nextCaChangeMs);
+    if (mayInvalidateCertificates(before, after)) this.#recheckTrustOfAll();
   }
 
-  #checkAll(): void {
+  #recheckTrustOfAll(): void {
     this.#recheckAtMs = this.#trust?.check.nextChangeMs(this.#options.wallMs()) ?? Infinity;
-    this.#unchecked = new Set(this.#withCertificate);
-    this.#trustTimer?.cancel();
+    this.#awaitingTrustCheck = new Set(this.#withCertificate);
+    this.#nextBatchTimer?.cancel();
     this.#checkNextBatch();
   }
 
   #checkNextBatch(): void {
-    for (const connection of [...this.#unchecked].slice(0, CHAINS_PER_TURN)) {
-      this.#unchecked.delete(connection);
+    for (const connection of [...this.#awaitingTrustCheck].slice(0, CHAINS_PER_TURN)) {
+      this.#awaitingTrustCheck.delete(connection);
       this.#checkTrust(connection);
     }
-    if (this.#unchecked.size > 0) {
-      this.#trustTimer = this.#options.stack.soon(() => this.#checkNextBatch());
+    if (this.#awaitingTrustCheck.size > 0) {
+      this.#nextBatchTimer = this.#options.stack.soon(() => this.#checkNextBatch());
     }
   }
 

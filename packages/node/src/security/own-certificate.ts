@@ -60,7 +60,7 @@ export async function issueOwnCertificate(
     clusterKey: file.text,
     options: {
       name: holder.nodeId,
-      hosts: [...new Set([...hostsOf(holder), ...holder.names])],
+      hosts: [...new Set([...certificateHosts(holder), ...holder.names])],
       validFromMs: nowMs - BACKDATED_MS,
       expiresAtMs: nowMs + LIFETIME_MS,
     },
@@ -74,11 +74,11 @@ export async function issueOwnCertificate(
       caExpiresAtMs: signer.expiresAtMs,
       crlExpiresAtMs: null,
     },
-    expiring: [expiryOfKey(clusterKey)],
+    expiring: [clusterKeyExpiry(clusterKey)],
   };
 }
 
-export function expiryOfKey({
+export function clusterKeyExpiry({
   signer: { id, validFromMs, expiresAtMs },
 }: ClusterKey): ExpiringCredential {
   const subject = `CA ${id} of the cluster key`;
@@ -90,10 +90,10 @@ export function expiryOfKey({
  * included: etcd clients verify the host name, and clients on the same machine usually connect
  * through loopback.
  */
-function hostsOf(holder: CertificateHolder): string[] {
+function certificateHosts(holder: CertificateHolder): string[] {
   const etcdHost = advertisedEtcdHost(holder);
-  const forEtcd = etcdHost === null ? [] : [etcdHost, "localhost", "127.0.0.1", "::1"];
-  return [parseAddress(holder.advertiseAddress)?.host ?? "", ...forEtcd].flatMap(normalizeHost);
+  const etcdHosts = etcdHost === null ? [] : [etcdHost, "localhost", "127.0.0.1", "::1"];
+  return [parseAddress(holder.advertiseAddress)?.host ?? "", ...etcdHosts].flatMap(normalizeHost);
 }
 
 /** The host in the form that certificates use: in ASCII, without a final dot or an IPv6 zone. */

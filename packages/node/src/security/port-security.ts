@@ -62,18 +62,18 @@ export class PortSecurity implements SecurityFlags {
   /** For every outgoing connection. It presents the node's certificate. */
   readonly dialer: Dialer;
   /** The TLS configuration for a listener. Undefined without a certificate. */
-  readonly setup: ListenerSecurity | undefined;
+  readonly listenerSecurity: ListenerSecurity | undefined;
   /**
    * The rules for client connections on the native port. The component that serves them must set
    * this before the port is opened.
    */
-  clients: ClientRules | undefined;
+  clientRules: ClientRules | undefined;
   readonly #options: PortSecurityOptions;
   readonly #connections: OpenConnections;
   readonly #memberHosts: MemberHosts;
   readonly #rejections: RejectionLog;
   readonly #loggedIn = new WeakSet<Connection>();
-  readonly #materials = new WeakMap<TlsCredentials, Material>();
+  readonly #materialByCredentials = new WeakMap<TlsCredentials, Material>();
   #listensBeyondLoopback = false;
   #wasTlsRequired: boolean;
 
@@ -84,7 +84,7 @@ export class PortSecurity implements SecurityFlags {
     this.#connections = new OpenConnections({ tls, stack, log, wallMs });
     this.#memberHosts = new MemberHosts(stack);
     this.#rejections = new RejectionLog(log, stack);
-    this.setup =
+    this.listenerSecurity =
       tls === null
         ? undefined
         : {
@@ -99,8 +99,8 @@ export class PortSecurity implements SecurityFlags {
           };
     this.dialer = createDialer({
       stack,
-      security: this.setup,
-      onConnected: (connection) => this.#track(connection),
+      security: this.listenerSecurity,
+      onConnected: (connection) => this.#trackOrClose(connection),
     });
   }
 
@@ -145,26 +145,26 @@ export class PortSecurity implements SecurityFlags {
     const listener = await listen({
       ...options,
       stack: this.#options.stack,
-      security: this.setup,
-      clients: this.clients,
-      accept: (...caller) => (this.isKeyMissing ? KEY_MISSING : options.accept(...caller)),
+      security: this.listenerSecurity,
+      clients: this.clientRules,
+      accept: (...args) => (this.isKeyMissing ? KEY_MISSING : options.accept(...args)),
       onConnection: (connection) => {
         if (connection.remoteIdentity?.kind === "node") {
           this.#memberHosts.learn(connection.remoteAddress);
         }
-        this.#track(connection);
+        this.#trackOrClose(connection);
         return options.onConnection(connection);
       },
       onRejected: (error) => {
-        this.reject(error);
+        this.recordRejection(error);
         options.onRejected?.(error);
       },
     });
-    this.noteBound(listener.host);
+    this.recordListenHost(listener.host);
     const { host, port, connections } = listener;
     const addHost = async (added: string): Promise<void> => {
       await listener.addHost(added);
-      this.noteBound(added);
+      this.recordListenHost(added);
     };
     return { host, port, connections, addHost, close: () => listener.close() };
   }
@@ -182,16 +182,16 @@ export class PortSecurity implements SecurityFlags {
     if (this.isKeyMissing) refusal = KEY_MISSING;
     else if (this.isTlsRequired && !connection.isEncrypted) refusal = TLS_REQUIRED;
     if (refusal === null) {
-      this.#track(connection);
+      this.#trackOrClose(connection);
     } else {
       const details = { message: refusal.message, refusal };
-      this.reject(new ConnectionError("helloRefused", connection.remoteAddress, details));
+      this.recordRejection(new ConnectionError("helloRefused", connection.remoteAddress, details));
     }
     return refusal;
   }
 
   /** Logs and counts a connection that was not admitted. */
-  reject(error: ConnectionError): void {
+  recordRejection(error: ConnectionError): void {
     this.#rejections.add(error);
     this.#options.meter?.onRejected(error);
   }
@@ -210,7 +210,7 @@ export class PortSecurity implements SecurityFlags {
    * Closes all plaintext connections if TLS has just become required. Call when the cluster's flags
    * may have changed.
    */
-  enforce(): void {
+  enforceTlsRequirement(): void {
     if (this.#wasTlsRequired || !this.isTlsRequired) return;
     this.#wasTlsRequired = true;
     const { log } = this.#options;
@@ -241,24 +241,24 @@ export class PortSecurity implements SecurityFlags {
     this.#connections.stop();
   }
 
-  #track(connection: TrackedConnection): void {
+  #trackOrClose(connection: TrackedConnection): void {
     // TLS may have become required while the hello waited for its reply.
     if (this.isTlsRequired && !connection.isEncrypted) connection.close();
     else this.#connections.add(connection);
   }
 
   #materialOf({ current, isExternal }: NodeTls): Material {
-    let material = this.#materials.get(current);
+    let material = this.#materialByCredentials.get(current);
     if (material === undefined) {
       const { ca, cert, key, crl } = current;
       material = { ca: ca.join("\n"), cert, key, crl: crl?.join("\n"), isExternal };
-      this.#materials.set(current, material);
+      this.#materialByCredentials.set(current, material);
     }
     return material;
   }
 
   /** A port was opened at `host`. Warns once if other machines can reach it in plaintext. */
-  noteBound(host: string): void {
+  recordListenHost(host: string): void {
     if (this.#listensBeyondLoopback || isLoopback(host)) return;
     this.#listensBeyondLoopback = true;
     if (this.isTlsRequired) return;

@@ -21,7 +21,9 @@ const DIGESTS = ["sha256", "sha384", "sha512", "sha1", "sha224", null] as const;
  * type: `thisUpdate` and `nextUpdate` are the only top-level time fields of the signed data (RFC
  * 5280 §5.1).
  */
-export function crlPeriod(pem: string): { validFromMs: number; expiresAtMs: number } | null {
+export function crlValidityPeriod(
+  pem: string,
+): { validFromMs: number; expiresAtMs: number } | null {
   const [validFromMs = NaN, expiresAtMs = NaN] = elementsOf(
     parseSignedStructure(pemToDer(pem))[0]?.content,
   )
@@ -38,7 +40,7 @@ export class RevocationList {
   readonly #signedData: Buffer;
   readonly #signature: Buffer;
   readonly #issuer: Buffer | undefined;
-  readonly #serials: ReadonlySet<bigint>;
+  readonly #revokedSerials: ReadonlySet<bigint>;
   /**
    * Cached results of signature checks, by the CA's fingerprint. Hashing a long list takes
    * milliseconds.
@@ -46,13 +48,13 @@ export class RevocationList {
   readonly #signatureCache = new Map<string, boolean>();
 
   constructor(pem: string) {
-    const [signed, , signature] = parseSignedStructure(pemToDer(pem));
-    const [, issuer, entries] = sequencesOf(signed);
-    this.#signedData = signed?.encoded ?? Buffer.alloc(0);
+    const [signedData, , signature] = parseSignedStructure(pemToDer(pem));
+    const [, issuer, entries] = sequencesOf(signedData);
+    this.#signedData = signedData?.encoded ?? Buffer.alloc(0);
     // A bit string begins with the number of its unused bits.
     this.#signature = signature?.content.subarray(1) ?? Buffer.alloc(0);
     this.#issuer = issuer?.content;
-    this.#serials = new Set(
+    this.#revokedSerials = new Set(
       elementsOf(entries?.content).map(({ content }) => parseInteger(elementsOf(content)[0])),
     );
   }
@@ -63,7 +65,7 @@ export class RevocationList {
    */
   hasSerialOf({ serialNumber }: X509Certificate): boolean {
     const magnitude = BigInt(`0x${serialNumber.replace("-", "")}`);
-    return this.#serials.has(serialNumber.startsWith("-") ? -magnitude : magnitude);
+    return this.#revokedSerials.has(serialNumber.startsWith("-") ? -magnitude : magnitude);
   }
 
   /**
@@ -117,8 +119,8 @@ function parseSignedStructure(der: Buffer): DerElement[] {
  * The SEQUENCE fields of the signed part of a certificate or a revocation list: the algorithm, the
  * issuer and, in a list, its entries.
  */
-function sequencesOf(signed: DerElement | undefined): DerElement[] {
-  return elementsOf(signed?.content).filter(({ tag }) => tag === SEQUENCE);
+function sequencesOf(signedData: DerElement | undefined): DerElement[] {
+  return elementsOf(signedData?.content).filter(({ tag }) => tag === SEQUENCE);
 }
 
 /**

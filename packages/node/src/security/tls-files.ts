@@ -40,7 +40,9 @@ export async function readTlsFiles(source: TlsSource): Promise<[TlsFile, ...TlsF
     try {
       files.push(await readTlsFile(file));
     } catch (error) {
-      faults.push(...(error instanceof ConfigError ? error : unreadable(file, error)).faults);
+      faults.push(
+        ...(error instanceof ConfigError ? error : unreadableFileError(file, error)).faults,
+      );
     }
   }
   const [first, ...rest] = files;
@@ -60,7 +62,7 @@ export async function readFilesFingerprint(source: TlsSource): Promise<string> {
 }
 
 /** Warns about private keys that every user of the machine can read. */
-export function exposureWarnings(files: readonly TlsFile[]): string[] {
+export function worldReadableKeyWarnings(files: readonly TlsFile[]): string[] {
   return files
     .filter(({ setting, isWorldReadable }) => isWorldReadable && setting.endsWith("-key"))
     .map(
@@ -95,7 +97,7 @@ async function readTlsFile(file: Pick<TlsFile, "setting" | "path">): Promise<Tls
   }
 }
 
-function unreadable(file: Pick<TlsFile, "setting" | "path">, error: unknown): ConfigError {
+function unreadableFileError(file: Pick<TlsFile, "setting" | "path">, error: unknown): ConfigError {
   const { code = "unknown error" } = error as NodeJS.ErrnoException;
   if (code === "ENOENT") {
     const remedy =

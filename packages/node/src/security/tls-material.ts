@@ -5,9 +5,9 @@ import type { Log } from "../reports/log.ts";
 import { expiryWarnings } from "./expiry.ts";
 import { checkExternalCertificate } from "./external-certificate.ts";
 import type { CertificateHolder } from "./own-certificate.ts";
-import { checkClusterKey, expiryOfKey, issueOwnCertificate } from "./own-certificate.ts";
+import { checkClusterKey, clusterKeyExpiry, issueOwnCertificate } from "./own-certificate.ts";
 import type { TlsFile } from "./tls-files.ts";
-import { exposureWarnings, readTlsFiles, readFilesFingerprint } from "./tls-files.ts";
+import { worldReadableKeyWarnings, readTlsFiles, readFilesFingerprint } from "./tls-files.ts";
 import type { TlsCredentials, TlsInfo, TlsIdentity } from "./tls-identity.ts";
 
 /** The part of a node's configuration that its certificate depends on. */
@@ -32,7 +32,7 @@ const DAY_MS = 86_400_000;
  * The node renews its certificate if the clock is set back by this much. Certificates are backdated
  * by only an hour, so a larger step could make the current one not yet valid.
  */
-const SET_BACK_MAX_MS = 1_800_000;
+const CLOCK_SET_BACK_MAX_MS = 1_800_000;
 
 /**
  * Reads a node's TLS files, issues its certificate if it has the cluster key, and keeps both current
@@ -68,10 +68,10 @@ export async function checkTlsMaterial(
   const files = await readTlsFiles(config.security.source);
   const { expiring, revoked }: Pick<TlsIdentity, "expiring" | "revoked"> =
     config.security.source.kind === "clusterKey"
-      ? { expiring: [expiryOfKey(checkClusterKey(files[0], config.clusterId, nowMs))] }
+      ? { expiring: [clusterKeyExpiry(checkClusterKey(files[0], config.clusterId, nowMs))] }
       : await checkExternalCertificate(files, config, nowMs);
   if (revoked !== undefined) throw revoked;
-  return [...exposureWarnings(files), ...expiryWarnings(expiring, nowMs)];
+  return [...worldReadableKeyWarnings(files), ...expiryWarnings(expiring, nowMs)];
 }
 
 interface NodeTlsConfig extends CertificateHolder {
@@ -83,21 +83,21 @@ type Files = readonly [TlsFile, ...TlsFile[]];
 interface LoadedTls extends TlsIdentity {
   readonly files: Files;
   /** When the files were loaded, by the wall clock. */
-  readonly atMs: number;
+  readonly loadedAtMs: number;
 }
 
-async function load(node: NodeTlsConfig, files: Files, atMs: number): Promise<LoadedTls> {
+async function load(node: NodeTlsConfig, files: Files, loadedAtMs: number): Promise<LoadedTls> {
   const { source } = node;
   const identity =
     source.kind === "clusterKey"
-      ? await issueOwnCertificate(files[0], { ...node, names: source.names }, atMs)
-      : await checkExternalCertificate(files, node, atMs);
-  return { ...identity, files, atMs };
+      ? await issueOwnCertificate(files[0], { ...node, names: source.names }, loadedAtMs)
+      : await checkExternalCertificate(files, node, loadedAtMs);
+  return { ...identity, files, loadedAtMs };
 }
 
 /** A node's certificate and the CAs that it trusts. Unusable files never replace usable ones. */
 export class TlsMaterial {
-  readonly #node: NodeTlsConfig;
+  readonly #config: NodeTlsConfig;
   readonly #environment: Required<TlsEnvironment>;
   readonly #listeners = new Set<() => void>();
   #loaded: LoadedTls;
@@ -115,7 +115,7 @@ export class TlsMaterial {
 
   /** Only {@link openTlsMaterial} calls this. */
   constructor(node: NodeTlsConfig, environment: Required<TlsEnvironment>, loaded: LoadedTls) {
-    this.#node = node;
+    this.#config = node;
     this.#environment = environment;
     this.#loaded = loaded;
     this.#logWarnings();
@@ -132,7 +132,7 @@ export class TlsMaterial {
 
   /** Whether the certificate comes from the operator's own CA, and not from the cluster key. */
   get isExternal(): boolean {
-    return this.#node.source.kind === "external";
+    return this.#config.source.kind === "external";
   }
 
   get facts(): TlsInfo {
@@ -150,7 +150,7 @@ export class TlsMaterial {
       ...[...this.#failures.values()].map(({ text }) => text),
       ...(this.#loaded.revoked === undefined ? [] : [describeError(this.#loaded.revoked)]),
       ...expiryWarnings(this.#loaded.expiring, this.#environment.wallMs()),
-      ...exposureWarnings(this.#loaded.files),
+      ...worldReadableKeyWarnings(this.#loaded.files),
     ];
   }
 
@@ -193,7 +193,7 @@ export class TlsMaterial {
   }
 
   async #poll(): Promise<void> {
-    const fingerprint = await readFilesFingerprint(this.#node.source);
+    const fingerprint = await readFilesFingerprint(this.#config.source);
     const isSettled = fingerprint === this.#fingerprints.seen;
     this.#fingerprints.seen = fingerprint;
     // A failed reload is retried even if the files are unchanged, because a certificate may have
@@ -202,7 +202,9 @@ export class TlsMaterial {
       this.#fingerprints.read = fingerprint;
       await this.#reread();
     }
-    if (this.#isRenewalDue()) await this.#attempt("renew", () => this.#adopt(this.#loaded.files));
+    if (this.#isRenewalDue()) {
+      await this.#tryUpdateAndNotify("renew", () => this.#loadFrom(this.#loaded.files));
+    }
     if (!this.#isClosed) this.#timer = this.#pollAfter(isSettled ? POLL_MS : SETTLE_MS);
   }
 
@@ -216,8 +218,8 @@ export class TlsMaterial {
    * after a suspend or a clock jump.
    */
   #isRenewalDue(): boolean {
-    const ageMs = this.#environment.wallMs() - this.#loaded.atMs;
-    if (this.isExternal || (ageMs > -SET_BACK_MAX_MS && ageMs < DAY_MS)) {
+    const ageMs = this.#environment.wallMs() - this.#loaded.loadedAtMs;
+    if (this.isExternal || (ageMs > -CLOCK_SET_BACK_MAX_MS && ageMs < DAY_MS)) {
       this.#failures.delete("renew");
       return false;
     }
@@ -225,17 +227,17 @@ export class TlsMaterial {
   }
 
   #reread(): Promise<void> {
-    return this.#attempt("reload", async () => {
-      const files = await readTlsFiles(this.#node.source);
+    return this.#tryUpdateAndNotify("reload", async () => {
+      const files = await readTlsFiles(this.#config.source);
       const isUnchanged = files.every(
         ({ text }, index) => text === this.#loaded.files[index]?.text,
       );
       if (isUnchanged) this.#loaded = { ...this.#loaded, files };
-      else await this.#adopt(files);
+      else await this.#loadFrom(files);
     });
   }
 
-  async #attempt(task: "reload" | "renew", action: () => Promise<void>): Promise<void> {
+  async #tryUpdateAndNotify(task: "reload" | "renew", action: () => Promise<void>): Promise<void> {
     const before = this.#loaded;
     try {
       await action();
@@ -259,20 +261,20 @@ export class TlsMaterial {
     for (const listener of this.#listeners) listener();
   }
 
-  async #adopt(files: Files): Promise<void> {
-    this.#loaded = await load(this.#node, files, this.#environment.wallMs());
+  async #loadFrom(files: Files): Promise<void> {
+    this.#loaded = await load(this.#config, files, this.#environment.wallMs());
   }
 
   #logWarnings(): void {
     const nowMs = this.#environment.clock.nowMs();
-    const warned = new Map<string, number>();
+    const warnedAtMs = new Map<string, number>();
     for (const text of this.warnings) {
       const lastMs = this.#lastWarnedAtMs.get(text) ?? -Infinity;
       const isDue = nowMs - lastMs >= DAY_MS;
       if (isDue) this.#environment.log.warn({ code: "tls" }, text);
-      warned.set(text, isDue ? nowMs : lastMs);
+      warnedAtMs.set(text, isDue ? nowMs : lastMs);
     }
-    this.#lastWarnedAtMs = warned;
+    this.#lastWarnedAtMs = warnedAtMs;
   }
 }
 

@@ -4,13 +4,13 @@ import { isAuthority, isValidAt } from "@quorate/wire/net";
 import { RevocationList } from "./revocation-list.ts";
 import type { TlsCredentials } from "./tls-identity.ts";
 
-type Trust = Pick<TlsCredentials, "ca" | "crl">;
+type TrustSettings = Pick<TlsCredentials, "ca" | "crl">;
 
 /**
  * Whether a change of the CAs and revocation lists from `before` to `after` may invalidate a
  * certificate that was trusted.
  */
-export function losesTrust(before: Trust, after: Trust): boolean {
+export function mayInvalidateCertificates(before: TrustSettings, after: TrustSettings): boolean {
   const isNewList = (list: string): boolean => before.crl?.includes(list) !== true;
   return before.ca.some((ca) => !after.ca.includes(ca)) || after.crl?.some(isNewList) === true;
 }
@@ -28,7 +28,7 @@ export class TrustCheck {
   /** Whether each CA is trusted. Valid until the next time in `#validityChangesMs`. */
   #cache = { untilMs: Infinity, isCaTrusted: new Map<X509Certificate, boolean>() };
 
-  constructor({ ca, crl = [] }: Trust) {
+  constructor({ ca, crl = [] }: TrustSettings) {
     const certificates = ca.map((pem) => new crypto.X509Certificate(pem));
     this.#authorities = certificates.filter((each) => isAuthority(each));
     this.#revocationLists = crl.map((pem) => new RevocationList(pem));
@@ -45,8 +45,8 @@ export class TrustCheck {
   accepts(chain: readonly Uint8Array[], nowMs: number): boolean {
     const untilMs = this.nextChangeMs(nowMs);
     if (untilMs !== this.#cache.untilMs) this.#cache = { untilMs, isCaTrusted: new Map() };
-    const links = chain.map((der) => new crypto.X509Certificate(der));
-    return this.#acceptsLinks(links, nowMs);
+    const certificates = chain.map((der) => new crypto.X509Certificate(der));
+    return this.#acceptsChain(certificates, nowMs);
   }
 
   /** When a trusted CA next becomes valid or expires, so that chains must be checked again. */
@@ -55,14 +55,16 @@ export class TrustCheck {
   }
 
   /** Checks from the root down, so that revocation lists are only ever compared with trusted CAs. */
-  #acceptsLinks([link, ...above]: readonly X509Certificate[], nowMs: number): boolean {
-    if (link === undefined) return false;
+  #acceptsChain([certificate, ...issuerChain]: readonly X509Certificate[], nowMs: number): boolean {
+    if (certificate === undefined) return false;
     const isTrustedIssuer = (ca: X509Certificate): boolean =>
-      hasSigned(ca, link) && this.#trusts(ca, nowMs) && !this.#isRevoked(link, ca);
+      hasSigned(ca, certificate) && this.#trusts(ca, nowMs) && !this.#isRevoked(certificate, ca);
     if (this.#authorities.some(isTrustedIssuer)) return true;
-    const [issuer] = above;
-    if (issuer?.ca !== true || !isValidAt(issuer, nowMs) || !hasSigned(issuer, link)) return false;
-    return this.#acceptsLinks(above, nowMs) && !this.#isRevoked(link, issuer);
+    const [issuer] = issuerChain;
+    if (issuer?.ca !== true || !isValidAt(issuer, nowMs) || !hasSigned(issuer, certificate)) {
+      return false;
+    }
+    return this.#acceptsChain(issuerChain, nowMs) && !this.#isRevoked(certificate, issuer);
   }
 
   #trusts(authority: X509Certificate, nowMs: number): boolean {

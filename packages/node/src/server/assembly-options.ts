@@ -4,7 +4,7 @@ import type { NetworkStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
-import type { ExitHandlers } from "../faults/aimed-faults.ts";
+import type { ExitHandlers } from "../faults/injected-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { NodeEnvironment } from "../membership/replica.ts";
 import type { RaftConfig } from "../raft/index.ts";
@@ -53,34 +53,34 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
    * without a memory limit.
    */
   readonly budget?: MemoryBudget;
-  readonly port: PortLimits;
+  readonly portLimits: PortLimits;
   /**
    * The node's certificate. Without one (the default), the node uses plaintext, so it loses all
    * connections if the cluster starts to require TLS.
    */
   readonly tls?: NodeTls | null;
-  readonly links: PeerLinkLimits;
+  readonly peerLinkLimits: PeerLinkLimits;
   /**
    * How injected faults terminate the process. Absent if the node has no process of its own; fault
    * injection is then disabled.
    */
-  readonly exits?: ExitHandlers;
+  readonly exitHandlers?: ExitHandlers;
   /**
    * Catches the node's exceptions. Without a boundary, an exception terminates the process. With
    * one, `clock` must be `boundary.clock`.
    */
-  readonly boundary?: FailureBoundary | undefined;
+  readonly failureBoundary?: FailureBoundary | undefined;
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
   /**
    * Called when a recovered or restored cluster has superseded this node's cluster. The callback
    * must halt the node, which must never be started on this data again.
    */
-  readonly onReplaced?: (replacement: Replacement) => void;
+  readonly onClusterReplaced?: (replacement: Replacement) => void;
   /**
    * Called when the leader's log conflicts with entries that this node has committed. The node has
    * stopped storing anything, and the callback must halt it. Default: throw an exception.
    */
-  readonly onContradicted?: (evidence: string) => void;
+  readonly onCommittedLogConflict?: (evidence: string) => void;
   /**
    * Lets `quorate recover` seal the node. A sealed node stays out of Raft, even across restarts, so
    * that its log cannot change during the recovery. Omit this if nothing would restart the node

@@ -9,7 +9,7 @@ import type { AnyApplication } from "../kv/application.ts";
 import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
-import { CopyWriter } from "../recovery/copy-writer.ts";
+import { RecoveryBackupWriter } from "../recovery/recovery-backup-writer.ts";
 import { SealedNode } from "../recovery/sealed-node.ts";
 import type { Log } from "../reports/log.ts";
 import { createIdentity } from "../reports/node-status.ts";
@@ -25,9 +25,9 @@ import {
 } from "../storage/index.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { createPort } from "./listen-by-name.ts";
+import { createPortListener } from "./listen-by-name.ts";
 import { startupAddresses } from "./open-directory.ts";
-import type { OpenEtcd } from "./open-etcd.ts";
+import type { EtcdPortHandle } from "./open-etcd.ts";
 import type { OpenMonitor } from "./open-monitor.ts";
 
 export interface WaitingDependencies {
@@ -38,7 +38,7 @@ export interface WaitingDependencies {
   readonly application?: AnyApplication | undefined;
   readonly tls?: NodeTls | null;
   readonly monitor?: OpenMonitor | null;
-  readonly etcd?: OpenEtcd | null;
+  readonly etcd?: EtcdPortHandle | null;
   /**
    * Present while this node waits for a recovery to finish. `quorate recover` has then sealed the
    * node: it has left its old cluster, and its log is frozen.
@@ -72,7 +72,7 @@ export async function awaitMembership(
   const directory = await BlankDirectory.open(directoryOptions);
   if (directory === null) return "member";
   monitor?.enter({ kind: "waiting" });
-  dependencies.etcd?.enter({ kind: "waiting" });
+  dependencies.etcd?.setPhase({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
   // Collect garbage on return. A restore may have left a whole store in memory, and the member is
@@ -89,7 +89,7 @@ export async function awaitMembership(
     port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
     stack: systemStack,
     directory,
-    sealed,
+    sealedNode: sealed,
     budget: dependencies.budget,
     memoryLimitBytes: Number.isFinite(limitBytes) ? limitBytes : undefined,
     meter,
@@ -98,9 +98,9 @@ export async function awaitMembership(
     random,
     log,
   });
-  const port = createPort(config.listenAddress, config, {
-    listen: async (ip, number): Promise<Listener> => {
-      const listener = await waiting.listen(ip, number);
+  const port = createPortListener(config.listenAddress, config, {
+    listen: async (ip, portNumber): Promise<Listener> => {
+      const listener = await waiting.listen(ip, portNumber);
       resources.defer(() => listener.close());
       onWaiting?.(formatAddress(listener));
       return listener;
@@ -124,7 +124,9 @@ function createPortSecurity(
 ): PortSecurity {
   const isSecure = security?.isSecure ?? false;
   const options = { clusterId, tls, isSecure, stack: systemStack, log, meter: monitor?.meter };
-  return new PortSecurity(sealed === undefined ? options : { ...options, flags: sealed.flags });
+  return new PortSecurity(
+    sealed === undefined ? options : { ...options, flags: sealed.securityFlags },
+  );
 }
 
 /**
@@ -140,23 +142,23 @@ export async function awaitRecovery(
   const { dataDirectory } = config;
   const seal = readSeal(dataDirectory);
   if (seal === null) return config;
-  checkOwner(config, seal);
+  requireSealMatchesConfig(config, seal);
   const sealedDirectory = await SealedDirectory.open(dataDirectory);
   if (sealedDirectory !== null) {
-    await waitSealed(config, sealedDirectory, dependencies);
+    await waitWhileSealed(config, sealedDirectory, dependencies);
     await SealedDirectory.open(dataDirectory);
   }
   return { ...config, bootstrap: false, join: false };
 }
 
-async function waitSealed(
+async function waitWhileSealed(
   config: NodeConfig,
   sealedDirectory: SealedDirectory,
   dependencies: WaitingDependencies,
 ): Promise<void> {
   const { clock, log, signal: stopSignal, application = null } = dependencies;
-  const unsealed = new AbortController();
-  const copyWriter = new CopyWriter({
+  const unsealController = new AbortController();
+  const copyWriter = new RecoveryBackupWriter({
     sealedData: sealedDirectory,
     application,
     clock,
@@ -167,23 +169,23 @@ async function waitSealed(
     sealedData: sealedDirectory,
     copyWriter,
     log,
-    onUnsealed: () => unsealed.abort(),
+    onUnsealed: () => unsealController.abort(),
   });
   const signal = AbortSignal.any([
-    unsealed.signal,
+    unsealController.signal,
     ...(stopSignal === undefined ? [] : [stopSignal]),
   ]);
   try {
     const outcome = await awaitMembership(config, { ...dependencies, sealed, signal });
     if (outcome === "covered") throw coveredError(config.dataDirectory);
   } catch (error) {
-    if (error !== unsealed.signal.reason) throw error;
+    if (error !== unsealController.signal.reason) throw error;
   } finally {
     await copyWriter.close();
   }
 }
 
-function checkOwner(config: NodeConfig, { clusterId, log }: Seal): void {
+function requireSealMatchesConfig(config: NodeConfig, { clusterId, log }: Seal): void {
   if (clusterId === config.clusterId && log.name === config.nodeId) return;
   throw new StorageError({
     code: clusterId === config.clusterId ? "otherNode" : "otherCluster",

@@ -22,7 +22,7 @@ export class FailureBoundary {
     this.clock = {
       nowMs: () => clock.nowMs(),
       soon: (fn) => clock.soon(() => this.run(fn)),
-      after: (delayMs, fn) => this.#after(clock, delayMs, fn),
+      after: (delayMs, fn) => this.#startTrackedTimer(clock, delayMs, fn),
     };
   }
 
@@ -72,7 +72,7 @@ export class FailureBoundary {
     this.#timers.clear();
   }
 
-  #after(clock: Clock, delayMs: number, fn: () => void): Timer {
+  #startTrackedTimer(clock: Clock, delayMs: number, fn: () => void): Timer {
     if (this.#isClosed) return { cancel: () => undefined };
     const timer = clock.after(delayMs, () => {
       this.#timers.delete(timer);

@@ -16,7 +16,7 @@ export interface HandOverOptions {
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
   /** Whether to give up at once, because no node is left to take over. */
-  readonly isAlone?: () => boolean;
+  readonly hasNoPossibleSuccessor?: () => boolean;
   readonly log: Logger;
 }
 
@@ -33,16 +33,16 @@ export async function handOver(options: HandOverOptions): Promise<void> {
   const { driver, clock, log } = options;
   for (let tries = 0; tries < HAND_OVER_TRIES; tries++) {
     // An operator's transfer may be in progress. It times out after one election timeout.
-    while (driver.view().transferTarget !== null) await pause(clock);
+    while (driver.view().transferTarget !== null) await waitOnePollInterval(clock);
     const { role, configuration } = driver.view();
     if (role !== "leader" || configuration.voters.length < 2) return;
     const begunMs = clock.nowMs();
     const attempt = startAttempt(driver);
     while (attempt.outcome === null) {
-      if (options.isAlone?.() === true) return;
-      const isLate = clock.nowMs() - begunMs >= options.electionTimeoutMs;
-      if (isLate && driver.view().role !== "leader") return;
-      await pause(clock);
+      if (options.hasNoPossibleSuccessor?.() === true) return;
+      const hasElectionTimeoutPassed = clock.nowMs() - begunMs >= options.electionTimeoutMs;
+      if (hasElectionTimeoutPassed && driver.view().role !== "leader") return;
+      await waitOnePollInterval(clock);
     }
     if (attempt.outcome.kind === "moved") return;
     log.warn({ reason: attempt.outcome.reason }, "could not transfer leadership");
@@ -65,7 +65,7 @@ function startAttempt(driver: HandOverOptions["driver"]): {
   return attempt;
 }
 
-function pause(clock: Clock): Promise<void> {
+function waitOnePollInterval(clock: Clock): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   clock.after(POLL_MS, resolve);
   return promise;

@@ -15,13 +15,13 @@ import { isLoopback } from "../security/member-hosts.ts";
 import { assert } from "../raft/index.ts";
 
 /** How long a starting node waits for its own host name to resolve to this machine. */
-const WAIT_MS = 30_000;
+const OWN_NAME_TIMEOUT_MS = 30_000;
 const RETRY_MS = 1000;
 
 /** How often a running node resolves its own name again. */
 const REFRESH_INTERVAL_MS = 5000;
-const ADDRESSES_MAX = 16;
-const WARNINGS_MAX = 16;
+const BOUND_ADDRESSES_MAX = 16;
+const REMEMBERED_WARNINGS_MAX = 16;
 
 /**
  * Matches `localhost` and its subdomains. They are meant to resolve to loopback and never change,
@@ -55,7 +55,7 @@ export interface ListenByNameOptions {
  * @param setting `host:port`, or only a port, in which case the host of `listenAddress` is used.
  * @param members returns the members that are known besides those in `initialCluster`.
  */
-export function createPort(
+export function createPortListener(
   setting: string,
   { nodeId, listenAddress, advertiseAddress, initialCluster }: NodeConfig,
   options: Pick<ListenByNameOptions, "listen" | "log">,
@@ -65,7 +65,9 @@ export function createPort(
   const address = parseAddress(text);
   assert(address !== null, `${setting} passed validation but is not an address`);
   const peerAddresses = (): string[] =>
-    [...members(), ...initialCluster].filter(({ id }) => id !== nodeId).map((one) => one.address);
+    [...members(), ...initialCluster]
+      .filter(({ id }) => id !== nodeId)
+      .map((member) => member.address);
   const stack = systemStack;
   return new ListenByName({ ...options, address, advertiseAddress, peerAddresses, stack });
 }
@@ -82,7 +84,7 @@ export class ListenByName {
   #timer: StackTimer | null = null;
   #isStopped = false;
   readonly #boundIps = new Set<string>();
-  readonly #warnings = new Set<string>();
+  readonly #loggedWarnings = new Set<string>();
 
   constructor(options: ListenByNameOptions) {
     this.#options = options;
@@ -95,10 +97,14 @@ export class ListenByName {
       await listen(address.host, address.port);
       return;
     }
-    const deadlineMs = stack.nowMs() + WAIT_MS;
-    for (let why = await this.#tryName(); why !== null; why = await this.#tryName()) {
-      if (stack.nowMs() >= deadlineMs) throw new OwnHostNameError(why, address);
-      this.#warn(`cannot listen at ${formatAddress(address)} yet: ${why}; retrying`);
+    const deadlineMs = stack.nowMs() + OWN_NAME_TIMEOUT_MS;
+    for (
+      let failure = await this.#tryResolveAndListen();
+      failure !== null;
+      failure = await this.#tryResolveAndListen()
+    ) {
+      if (stack.nowMs() >= deadlineMs) throw new OwnHostNameError(failure, address);
+      this.#warnOnce(`cannot listen at ${formatAddress(address)} yet: ${failure}; retrying`);
       await new Promise<void>((resolve) => stack.after(RETRY_MS, resolve));
     }
   }
@@ -112,7 +118,7 @@ export class ListenByName {
    * Resolves the host name and listens on its first local address. Returns the reason for a
    * failure, or null.
    */
-  async #tryName(): Promise<string | null> {
+  async #tryResolveAndListen(): Promise<string | null> {
     const { address, listen, stack } = this.#options;
     const ips = await resolveHost(address.host, stack);
     if (ips instanceof Error) return `the name does not resolve (${ips.message})`;
@@ -123,14 +129,14 @@ export class ListenByName {
         if (!LOCALHOST.test(address.host)) this.#scheduleRefresh(0, listener);
         return null;
       } catch (error) {
-        if (!isUnavailable(error)) throw error;
+        if (!isAddressUnavailable(error)) throw error;
       }
     }
     return `the name resolves to ${ips.join(", ")}, which is not an address of this machine`;
   }
 
   #scheduleRefresh(delayMs: number, listener: Listener): void {
-    if (this.#isStopped || this.#boundIps.size >= ADDRESSES_MAX) return;
+    if (this.#isStopped || this.#boundIps.size >= BOUND_ADDRESSES_MAX) return;
     this.#timer = this.#options.stack.after(delayMs, () => void this.#refresh(listener));
   }
 
@@ -142,7 +148,7 @@ export class ListenByName {
     const { address, advertiseAddress, stack } = this.#options;
     const ips = await resolveHost(address.host, stack);
     for (const ip of ips instanceof Error ? [] : ips) {
-      await this.#add(listener, ip, `${address.host} resolves to it`);
+      await this.#alsoListenOn(listener, ip, `${address.host} resolves to it`);
     }
     const isAdvertised = parseAddress(advertiseAddress)?.host === address.host;
     if (isAdvertised && [...this.#boundIps].every((ip) => isLoopback(ip))) {
@@ -158,15 +164,17 @@ export class ListenByName {
    */
   async #listenBeyondLoopback(listener: Listener): Promise<void> {
     const { host } = this.#options.address;
-    this.#warn(
+    this.#warnOnce(
       `${host} resolves to the loopback address ${listener.host}, which other machines cannot reach: ` +
         'correct the hosts file, or set "listen"',
     );
     const ip = await this.#addressTowardsPeers();
-    if (ip !== null) await this.#add(listener, ip, "the other members are reached through it");
+    if (ip !== null) {
+      await this.#alsoListenOn(listener, ip, "the other members are reached through it");
+    }
   }
 
-  async #add(listener: Listener, ip: string, why: string): Promise<void> {
+  async #alsoListenOn(listener: Listener, ip: string, why: string): Promise<void> {
     if (this.#isStopped || this.#boundIps.has(ip)) return;
     try {
       await listener.addHost(ip);
@@ -175,7 +183,7 @@ export class ListenByName {
       this.#options.log.info({ address }, `also listening at ${address}: ${why}`);
     } catch (error) {
       if (!(error instanceof ListenError)) throw error;
-      if (!isUnavailable(error)) this.#warn(error.message);
+      if (!isAddressUnavailable(error)) this.#warnOnce(error.message);
     }
   }
 
@@ -192,15 +200,15 @@ export class ListenByName {
     return null;
   }
 
-  #warn(text: string): void {
-    if (this.#warnings.has(text)) return;
-    if (this.#warnings.size >= WARNINGS_MAX) this.#warnings.clear();
-    this.#warnings.add(text);
+  #warnOnce(text: string): void {
+    if (this.#loggedWarnings.has(text)) return;
+    if (this.#loggedWarnings.size >= REMEMBERED_WARNINGS_MAX) this.#loggedWarnings.clear();
+    this.#loggedWarnings.add(text);
     this.#options.log.warn({}, text);
   }
 }
 
-function isUnavailable(error: unknown): boolean {
+function isAddressUnavailable(error: unknown): boolean {
   return error instanceof ListenError && error.code === "addressUnavailable";
 }
 

@@ -8,8 +8,8 @@ import type {
 } from "@quorate/wire";
 import { isProvisional } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
-import { formatOf, NEWEST_LEVEL } from "../kv/primitives/features.ts";
-import { chargedBytes, historyMemoryBytes } from "../kv/state/store-limits.ts";
+import { formatNumberOfLevel, NEWEST_LEVEL } from "../kv/primitives/features.ts";
+import { bytesAgainstQuota, historyMemoryBytes } from "../kv/state/store-limits.ts";
 import type { Housekeeper } from "../maintenance/housekeeper.ts";
 import type { Participation } from "../membership/participation.ts";
 import type { PeerView, RaftView } from "../raft/index.ts";
@@ -47,7 +47,7 @@ type Measurements = Required<Pick<NodeStatus, "uptimeMs" | "residentBytes" | "ap
 
 /** Builds the status that a node reports about itself. */
 export function buildStatus(node: Dependencies, measured: Measurements): NodeStatus {
-  const { config, directory, store, driver, disk, hold } = node;
+  const { config, directory, store, driver, disk, upgradeHold } = node;
   const { exclusion } = node.participation;
   const view = driver.view();
   const snapshots = driver.snapshotStatus();
@@ -63,9 +63,9 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     // `hold.isHeld` means that a data format upgrade waits for `quorate finish-upgrade`. If that
     // command was interrupted, the data directory may already require a newer format than the store
     // uses. The node then cannot be downgraded, so report the directory's format.
-    format: formatOf(hold.isHeld ? directory.requiredLevel : store.level),
-    newestFormat: formatOf(NEWEST_LEVEL),
-    isUpgradeHeld: hold.isHeld,
+    format: formatNumberOfLevel(upgradeHold.isHeld ? directory.requiredLevel : store.level),
+    newestFormat: formatNumberOfLevel(NEWEST_LEVEL),
+    isUpgradeHeld: upgradeHold.isHeld,
     role: view.role,
     currentTerm: view.currentTerm,
     votedFor: view.votedFor,
@@ -80,15 +80,15 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     logTail: driver.termRuns(LOG_TAIL_ENTRIES),
     members: memberStatuses(node, view),
     peers: peerStatuses(node, view, snapshots),
-    electionTimerLeft: electionTimerLeft(view),
+    electionTimerLeft: electionTimerFractionLeft(view),
     electionTimerMs: electionTimerMs(node, view),
     configurationIndex: view.configurationIndex,
     snapshotIndex: snapshots.index,
     snapshotBytes: snapshots.bytes,
     snapshotFailure: snapshots.failure ?? null,
     storageState: disk.state(),
-    storageLoss: disk.loss,
-    storageShortage: disk.loss ?? disk.shortage()?.what ?? null,
+    storageLoss: disk.lostFileDescription,
+    storageShortage: disk.lostFileDescription ?? disk.shortage()?.what ?? null,
     retired: node.handshakes.isRetired,
     exclusion: exclusion === null ? null : describeRefusal(exclusion).slice(0, REFUSAL_MAX_LENGTH),
     origin: view.origin?.id ?? null,
@@ -97,7 +97,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     stateHash: store.stateHash(),
     skippedHashVersion: skippedHashVersion(node, measured),
     differsFrom: node.storeMonitor.differsFrom,
-    storeBytes: chargedBytes(store, config.storeLimits),
+    storeBytes: bytesAgainstQuota(store, config.storeLimits),
     storeMaxBytes: config.storeLimits.maxBytes,
     compactRevision: Math.max(0, store.compactRevision),
     oldestRevisionAtMs: store.history.oldestTimeMs,
@@ -108,7 +108,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     lastBackupAtMs: node.backups.lastSavedAtMs,
     faultsAllowed: config.allowFaults,
     faults: node.transport.faults,
-    aimedFaults: node.faults?.all ?? [],
+    aimedFaults: node.faults?.activeFaults ?? [],
     security: node.security.status(),
   };
 }
@@ -126,17 +126,17 @@ function skippedHashVersion(
 
 function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): MemberStatus[] {
   const { voters, votersOutgoing, learners } = view.configuration;
-  const voting = new Set([...voters, ...votersOutgoing]);
+  const votingIds = new Set([...voters, ...votersOutgoing]);
   const isIncoming = (id: NodeId): boolean =>
     votersOutgoing.length > 0 && voters.includes(id) && !votersOutgoing.includes(id);
   const etcdUrlField = (id: NodeId): Pick<MemberStatus, "etcdUrl"> => {
     const etcdUrl = handshakes.etcdUrlOf(id);
     return etcdUrl === undefined ? {} : { etcdUrl };
   };
-  return [...new Set([...voting, ...learners])].toSorted().map((id) => ({
+  return [...new Set([...votingIds, ...learners])].toSorted().map((id) => ({
     id,
     address: roster.addressOf(id) ?? "",
-    voter: voting.has(id),
+    voter: votingIds.has(id),
     role: memberRole(view.configuration, id),
     ...(isIncoming(id) ? { incoming: true as const } : {}),
     ...etcdUrlField(id),
@@ -161,7 +161,7 @@ function peerStatuses(node: Dependencies, view: RaftView, snapshots: SnapshotSta
       ...replicationStatus(byId.get(id), snapshots.sending.get(id)),
       ...contactStatus(node.transport.contact(id, node.participation.exclusion)),
       lagging: node.lag.isLagging(id),
-      receivedPerSecond: node.telemetry.rates.perSecond(id),
+      receivedPerSecond: node.telemetry.messageRates.perSecond(id),
     }));
 }
 
@@ -183,14 +183,14 @@ function contactStatus(contact: PeerContact): ContactStatus {
 
 function replicationStatus(
   peer: PeerView | undefined,
-  sent: ByteProgress | undefined,
+  snapshotProgress: ByteProgress | undefined,
 ): Omit<PeerStatus, "id" | keyof ContactStatus> {
   if (peer === undefined) return UNKNOWN_REPLICATION;
   const { matchIndex, nextIndex, state, catchUpRounds } = peer;
   const inFlightEntries = state === "replicate" ? nextIndex - 1 - matchIndex : 0;
   const replication = { matchIndex, nextIndex, replication: state, inFlightEntries };
-  const snapshotOffset = sent?.bytes ?? null;
-  const snapshotBytes = sent?.totalBytes ?? null;
+  const snapshotOffset = snapshotProgress?.bytes ?? null;
+  const snapshotBytes = snapshotProgress?.totalBytes ?? null;
   return { ...replication, snapshotOffset, snapshotBytes, catchUpRounds };
 }
 
@@ -216,7 +216,7 @@ function electionTimerMs({ config }: Dependencies, view: RaftView): number | nul
 }
 
 /** The fraction of the election timeout that remains, from 0 to 1. Null on a leader. */
-function electionTimerLeft(view: RaftView): number | null {
+function electionTimerFractionLeft(view: RaftView): number | null {
   if (view.role === "leader") return null;
   const fractionLeft = view.electionTicksLeft / view.electionTimeoutTicks;
   return Math.round(Math.min(1, Math.max(0, fractionLeft)) * 100) / 100;

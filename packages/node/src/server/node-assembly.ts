@@ -12,10 +12,10 @@ import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
 import { ReadFreshness } from "../driver/read-freshness.ts";
 import { snapshotThresholdBytes } from "../driver/snapshot-taker.ts";
-import { AimedFaults } from "../faults/aimed-faults.ts";
+import { InjectedFaults } from "../faults/injected-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { noteDropped } from "../kv/memory/dropped-memory.ts";
+import { reportUnreferenced } from "../kv/memory/dropped-memory.ts";
 import { UnfitLeaderHandOver } from "../maintenance/unfit-leader-hand-over.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
 import { SecureSetting } from "../maintenance/secure-setting.ts";
@@ -49,7 +49,7 @@ import { budgetOwner } from "../service/access/budget-owner.ts";
 import { BackupRequests } from "../service/backup/backup-requests.ts";
 import { Disk } from "../service/disk/disk.ts";
 import { Forwarder } from "../service/forwarding/forwarder.ts";
-import { LabRequests } from "../service/lab-requests.ts";
+import { DebugRequests } from "../service/debug-requests.ts";
 import { LeadershipWaits } from "../service/leadership-waits.ts";
 import type { ServiceDependencies } from "../service/member-parts.ts";
 import { NodeService } from "../service/node-service.ts";
@@ -84,10 +84,10 @@ export class NodeAssembly implements ServiceDependencies {
   readonly security: PortSecurity;
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
-  readonly freshness: ReadFreshness;
+  readonly readFreshness: ReadFreshness;
   readonly progress: ProgressMonitor;
   /** Fault injection. Null unless it is enabled. */
-  readonly faults: AimedFaults | null;
+  readonly faults: InjectedFaults | null;
   readonly disk: Disk;
   /** The members' addresses, and the features that each member supports. */
   readonly roster: Roster;
@@ -96,20 +96,20 @@ export class NodeAssembly implements ServiceDependencies {
   readonly membership: Membership;
   readonly joins: JoinHandler;
   /** Keeps the old data format until an operator finishes an upgrade. */
-  readonly hold: UpgradeHold;
+  readonly upgradeHold: UpgradeHold;
   /**
    * Keeps the log entry that upgrades the data format from reaching members that run an older
    * release.
    */
-  readonly guard: UpgradeGuard;
+  readonly upgradeGuard: UpgradeGuard;
   /** Decides whether this node may exchange Raft messages. */
   readonly participation: Participation;
   readonly storeMonitor: StoreMonitor;
   /** Serves the requests that inspect this node or inject a fault into it. */
-  readonly lab: LabRequests;
+  readonly debugRequests: DebugRequests;
   readonly driver: RaftDriver<KvResult>;
   readonly handshakes: Handshakes;
-  readonly budget: MemoryBudget;
+  readonly memoryBudget: MemoryBudget;
   readonly watches: WatchHub;
   readonly forwarder: Forwarder;
   readonly backups: BackupRequests;
@@ -121,7 +121,7 @@ export class NodeAssembly implements ServiceDependencies {
   readonly service: NodeService;
   readonly housekeeper: Housekeeper;
   readonly #securityFlags: DurableFlags;
-  readonly #replay: StartupReplay;
+  readonly #startupReplay: StartupReplay;
   readonly #clients: NativeClients;
   readonly #replyScheduler: ReplyScheduler;
   readonly #leadershipWaits: LeadershipWaits;
@@ -157,7 +157,7 @@ export class NodeAssembly implements ServiceDependencies {
     this.#enforceSecurityFlags();
     this.transport = this.#createTransport();
     this.telemetry = new Telemetry(this);
-    this.freshness = new ReadFreshness(this);
+    this.readFreshness = new ReadFreshness(this);
     this.progress = new ProgressMonitor(this);
     this.faults = this.#createFaults();
     this.disk = new Disk(this);
@@ -170,25 +170,25 @@ export class NodeAssembly implements ServiceDependencies {
     });
     this.membership = new Membership(this);
     this.joins = new JoinHandler(this);
-    this.hold = new UpgradeHold(this);
-    this.guard = new UpgradeGuard(this, () => this.handshakes.recheckPeers());
+    this.upgradeHold = new UpgradeHold(this);
+    this.upgradeGuard = new UpgradeGuard(this, () => this.handshakes.recheckPeers());
     this.participation = new Participation(this);
     this.storeMonitor = new StoreMonitor(this);
-    this.lab = new LabRequests(this, options.trace ?? null);
+    this.debugRequests = new DebugRequests(this, options.trace ?? null);
     this.driver = this.#createDriver();
-    this.#replay = new StartupReplay(clock, options.log, this.driver.view());
+    this.#startupReplay = new StartupReplay(clock, options.log, this.driver.view());
     this.handshakes = new Handshakes(this, {
-      onContradicted: (evidence) => this.#onContradicted(evidence),
-      onReplaced: (replacement) => options.onReplaced?.(replacement),
+      onLosingFork: (evidence) => this.#onHistoryConflict(evidence),
+      onSuperseded: (replacement) => options.onClusterReplaced?.(replacement),
     });
 
-    this.budget =
+    this.memoryBudget =
       options.budget ??
       new MemoryBudget({
         totalBytes: clientBudgetFor(Infinity, config.storeLimits.maxBytes),
         clock,
       });
-    this.#clients = new NativeClients(this.budget, clock, options.port.connectionsMax);
+    this.#clients = new NativeClients(this.memoryBudget, clock, options.portLimits.connectionsMax);
     this.#replyScheduler = new ReplyScheduler(clock);
     this.#leadershipWaits = new LeadershipWaits(clock);
     this.watches = new WatchHub(store, clock);
@@ -220,17 +220,17 @@ export class NodeAssembly implements ServiceDependencies {
    * @throws ListenError if the address is in use.
    */
   async listen(host: string, port: number): Promise<Listener> {
-    this.security.clients = {
+    this.security.clientRules = {
       limits: this.#clients.limits(this.security.hasCertificate),
       admits: ({ from: name }, address, identity, isEncrypted) => {
-        const caller = this.access.callerOf({ name, address, isEncrypted }, identity);
+        const caller = this.access.identifyWithoutAudit({ name, address, isEncrypted }, identity);
         return this.#clients.admits(budgetOwner(caller, this.access.policy), isEncrypted);
       },
     };
     this.#listener = await this.security.listen({
       host,
       port,
-      ...this.#options.port,
+      ...this.#options.portLimits,
       accept: (hello) => this.#replyToHello(hello),
       onConnection: (connection) => this.#onConnection(connection),
     });
@@ -261,8 +261,8 @@ export class NodeAssembly implements ServiceDependencies {
   begin(): void {
     const { identity, directory } = this.#options;
     const { hardState } = directory.recovered;
-    directory.requireStoreLevel(this.guard.level);
-    this.hold.record();
+    directory.requireStoreLevel(this.upgradeGuard.level);
+    this.upgradeHold.persistRequestedHold();
     const lastIndex = lastRecoveredIndex(directory);
     this.telemetry.emit({
       kind: "started",
@@ -324,24 +324,24 @@ export class NodeAssembly implements ServiceDependencies {
     await this.#listener?.close();
     this.backups.stop();
     this.access.audit.stop();
-    this.budget.stop();
+    this.memoryBudget.stop();
   }
 
   #createTransport(): TcpTransport {
-    const { links, clock, random, stack } = this.#options;
+    const { peerLinkLimits, clock, random, stack } = this.#options;
     return new TcpTransport({
       // `begin` sets the peers from the core's configuration before the transport starts.
       peers: [],
       helloTo: (peer, bulk) => this.handshakes.hello(peer, bulk),
       judge: (hello) =>
         this.security.isKeyMissing ? KEY_MISSING : this.handshakes.validateOutbound(hello),
-      whenReady: (dial) => this.#replay.whenDone(dial),
+      whenReady: (dial) => this.#startupReplay.whenDone(dial),
       dialer: this.security.dialer,
-      limits: links,
+      limits: peerLinkLimits,
       clock,
       random,
       onRefused: (peer, refusal, byPeer) => {
-        this.handshakes.refused(peer, refusal, byPeer);
+        this.handshakes.onRefusal(peer, refusal, byPeer);
         const hasOrigin = this.driver.view().origin !== null;
         if (byPeer) this.#options.onRefused?.({ peer, refusal, hasOrigin });
       },
@@ -351,8 +351,10 @@ export class NodeAssembly implements ServiceDependencies {
         this.log[level]({ peer, address, code: kind }, `cannot reach ${peer} at ${message}`);
       },
       filter: {
-        admits: (from, message) => this.disk.loss === null && this.handshakes.admits(from, message),
-        outbound: (message, to) => this.disk.outbound(to, this.participation.outbound(message)),
+        admits: (from, message) =>
+          this.disk.lostFileDescription === null && this.handshakes.admitsMessage(from, message),
+        outbound: (message, to) =>
+          this.disk.filterOutbound(to, this.participation.prepareOutbound(message)),
       },
       onElsewhere: (...mismatch) => this.telemetry.emit(addressMismatchEvent(...mismatch)),
       stack,
@@ -372,22 +374,22 @@ export class NodeAssembly implements ServiceDependencies {
     });
   }
 
-  #createFaults(): AimedFaults | null {
-    const { exits } = this.#options;
-    if (!this.config.allowFaults || exits === undefined) return null;
+  #createFaults(): InjectedFaults | null {
+    const { exitHandlers } = this.#options;
+    if (!this.config.allowFaults || exitHandlers === undefined) return null;
     const { clock, log, directory: storage, transport, telemetry } = this;
     const { nodeId } = this.identity;
-    return new AimedFaults({ nodeId, clock, log, storage, exits, transport, telemetry });
+    return new InjectedFaults({ nodeId, clock, log, storage, exitHandlers, transport, telemetry });
   }
 
   #createDriver(): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotChunkMaxBytes } = this.#options;
     const ports = {
-      storage: this.guard.around(this.faults?.disk ?? directory),
-      transport: this.faults?.gates.around(this.transport) ?? this.transport,
+      storage: this.upgradeGuard.wrapStorage(this.faults?.disk ?? directory),
+      transport: this.faults?.gates.wrapTransport(this.transport) ?? this.transport,
     };
     return new RaftDriver<KvResult>({
-      ...(this.#options.boundary?.wrap(ports) ?? ports),
+      ...(this.#options.failureBoundary?.wrap(ports) ?? ports),
       config: this.#options.raft,
       tickIntervalMs: this.config.tickIntervalMs,
       clock: this.clock,
@@ -398,15 +400,15 @@ export class NodeAssembly implements ServiceDependencies {
       room: this.disk.space,
       snapshotLogBytes: this.config.snapshotLogBytes,
       snapshotSendBytesPerSecond: this.config.snapshotSendBytesPerSecond,
-      onContradicted: ({ message }) => this.#onContradicted(message),
-      coreObserver: this.telemetry.source.decisions,
+      onContradicted: ({ message }) => this.#onHistoryConflict(message),
+      coreObserver: this.telemetry.eventSource.decisions,
       observer: combineObservers<KvResult>([
         this.#securityObserver(),
         ...(this.security.isSecure ? [new SecureSetting(this)] : []),
-        this.telemetry.source,
-        this.telemetry.rates,
+        this.telemetry.eventSource,
+        this.telemetry.messageRates,
         this.telemetry,
-        this.lab,
+        this.debugRequests,
         ...this.disk.observers,
         this.lag,
         this.progress,
@@ -436,30 +438,30 @@ export class NodeAssembly implements ServiceDependencies {
     return {
       onStep: (before, view) => {
         const { configuration } = view;
-        this.freshness.stepped(view);
+        this.readFreshness.onStep(view);
         if (before.configuration !== configuration) {
           this.roster.connect(view, configuration.retired);
         }
         this.membership.observe(view);
         this.#leadershipWaits.observe(view.role === "leader");
-        this.access.observe(configuration);
+        this.access.notifyIfMembershipChanged(configuration);
         this.#unfitLeaderHandOver.check();
-        this.router.stepped(view.commitIndex);
+        this.router.onStep(view.commitIndex);
       },
       onMessageReceived: (from, message) => {
-        this.handshakes.received(from, message);
+        this.handshakes.adoptLineageIfNew(from, message);
         if (message.type !== "AppendEntries") return;
-        this.freshness.received(from, message, this.driver.live, this.driver.lastApplied);
+        this.readFreshness.onMessage(from, message, this.driver.live, this.driver.lastApplied);
       },
       onApplied: ({ index }) => {
-        this.freshness.applied(index);
-        this.#storeChanged();
+        this.readFreshness.onApplied(index);
+        this.#onStoreChanged();
       },
-      onAppliedPart: () => this.#storeChanged(),
+      onAppliedPart: () => this.#onStoreChanged(),
       onSnapshotInstalled: () => {
-        this.freshness.applied(this.driver.lastApplied);
-        this.watches.restored();
-        this.#storeChanged();
+        this.readFreshness.onApplied(this.driver.lastApplied);
+        this.watches.onSnapshotRestored();
+        this.#onStoreChanged();
       },
     };
   }
@@ -468,7 +470,7 @@ export class NodeAssembly implements ServiceDependencies {
     return {
       onStep: (before, after) => this.housekeeper.onStep(before, after),
       onMessageSent: (to, message) => {
-        this.guard.beforeSend(message);
+        this.upgradeGuard.beforeSend(message);
         if (message.type === "InstallSnapshot") this.#options.trace?.chunkSent(to, message);
       },
       onMessageReceived: (_from, message) => this.housekeeper.onMessage(message),
@@ -477,38 +479,40 @@ export class NodeAssembly implements ServiceDependencies {
         this.access.onApplied(entry, result);
         this.storeMonitor.onApplied(entry, result);
         if (result?.kind === "upgraded") this.#enforceStoreLevel();
-        else if (result?.kind === "epochBegun") this.#sendHistoryUpdate();
+        else if (result?.kind === "epochBegun") this.#sendHistoryIdToClients();
       },
       // The entries that this snapshot compacts are in V8's old generation, so only a full garbage
       // collection frees them. Report their estimated size, which may trigger such a collection.
-      onSnapshotTaken: (_name, { bytes }) => noteDropped(snapshotThresholdBytes(0, bytes)),
+      onSnapshotTaken: (_name, { bytes }) => reportUnreferenced(snapshotThresholdBytes(0, bytes)),
       onSnapshotInstalled: () => {
         this.storeMonitor.onStateReplaced();
-        this.backups.restored();
+        this.backups.onSnapshotRestored();
         this.#enforceStoreLevel();
-        this.#sendHistoryUpdate();
+        this.#sendHistoryIdToClients();
       },
     };
   }
 
-  #storeChanged(): void {
-    this.#replay.applied(this.driver.lastApplied);
-    this.access.applied();
-    this.router.applied();
+  #onStoreChanged(): void {
+    this.#startupReplay.onApplied(this.driver.lastApplied);
+    this.access.notifyIfAccessChanged();
+    this.router.onApplied();
     // Schedule the reply scheduler now, so that three things happen in order: the watch events are
     // queued, the scheduler sends them, and the write's own reply is flushed. A client that both
     // writes and watches then gets the events and the reply in one socket write.
-    if (this.watches.applied()) this.#replyScheduler.schedule();
-    this.backups.applied();
+    if (this.watches.onApplied()) this.#replyScheduler.schedule();
+    this.backups.onApplied();
   }
 
   #enforceSecurityFlags(): void {
     this.#securityFlags.update();
-    this.security.enforce();
+    this.security.enforceTlsRequirement();
   }
 
   async #replyToHello(hello: Hello): Promise<Hello | HelloRefused> {
-    if (hello.role === "peer") await new Promise<void>((done) => this.#replay.whenDone(done));
+    if (hello.role === "peer") {
+      await new Promise<void>((done) => this.#startupReplay.whenDone(done));
+    }
     // An injected partition also drops the reply to a hello.
     if (hello.role === "peer" && this.transport.isCutOff(hello.from)) {
       await new Promise(() => undefined);
@@ -540,15 +544,15 @@ export class NodeAssembly implements ServiceDependencies {
     this.handshakes.recheckPeers();
   }
 
-  #onContradicted(evidence: string): void {
-    const { onContradicted, clock } = this.#options;
-    if (onContradicted === undefined) throw new ContradictionError(evidence);
+  #onHistoryConflict(evidence: string): void {
+    const { onCommittedLogConflict, clock } = this.#options;
+    if (onCommittedLogConflict === undefined) throw new ContradictionError(evidence);
     this.driver.halt(this.disk.isStuck);
-    clock.soon(() => onContradicted(evidence));
+    clock.soon(() => onCommittedLogConflict(evidence));
   }
 
-  #sendHistoryUpdate(): void {
-    this.handshakes.updateClients(this.#listener?.connections ?? []);
+  #sendHistoryIdToClients(): void {
+    this.handshakes.sendHistoryUpdate(this.#listener?.connections ?? []);
   }
 
   /**
@@ -556,7 +560,9 @@ export class NodeAssembly implements ServiceDependencies {
    * which stops the node.
    */
   #callApplication<Result>(run: () => Result): Result | null {
-    return this.#options.boundary === undefined ? run() : this.#options.boundary.run(run);
+    return this.#options.failureBoundary === undefined
+      ? run()
+      : this.#options.failureBoundary.run(run);
   }
 
   /**
@@ -573,7 +579,7 @@ export class NodeAssembly implements ServiceDependencies {
       propose: (origin) => this.driver.mintOrigin(origin),
       onOriginKnown: () => {
         this.handshakes.recheckPeers();
-        this.#sendHistoryUpdate();
+        this.#sendHistoryIdToClients();
       },
     });
   }

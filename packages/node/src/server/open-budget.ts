@@ -1,7 +1,7 @@
 import { MemoryBudget } from "../budget/memory-budget.ts";
 import { clientBudgetFor, memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
-import { STORE_LIMITS } from "../kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 
@@ -13,7 +13,7 @@ const WARN_EVERY_MS = 10_000;
 
 /** Creates the memory budget that all ports of a node share, from startup to shutdown. */
 export function createMemoryBudget(
-  { storeLimits = STORE_LIMITS }: NodeConfig,
+  { storeLimits = DEFAULT_STORE_LIMITS }: NodeConfig,
   { clock, log }: { readonly clock: Clock; readonly log: Log },
 ): MemoryBudget {
   let warnedMs = -Infinity;

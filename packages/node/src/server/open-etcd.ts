@@ -11,16 +11,16 @@ import { PortSecurity } from "../security/port-security.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { createPort } from "./listen-by-name.ts";
+import { createPortListener } from "./listen-by-name.ts";
 
 /** The listening port for etcd's API, which the setting `etcd-listen` enables. */
-export interface OpenEtcd {
+export interface EtcdPortHandle {
   /** `host:port`. */
   readonly address: string;
   /** The URL that is advertised to etcd clients. */
   readonly url: string;
   /** Tells the port whether the node is waiting for a cluster, loading, serving or stopping. */
-  enter(phase: NodePhase): void;
+  setPhase(phase: NodePhase): void;
   serve(parts: NodeParts, security: PortSecurity): void;
   /** Sends clients elsewhere, and waits briefly for the calls in progress. */
   drain(): Promise<void>;
@@ -44,7 +44,7 @@ interface Dependencies {
 export async function openEtcd(
   config: NodeConfig,
   dependencies: Dependencies,
-): Promise<OpenEtcd | null> {
+): Promise<EtcdPortHandle | null> {
   const { etcdListen, clusterId } = config;
   if (etcdListen === undefined) return null;
   // Imported lazily, so that a node without the setting never loads the front end or protobufjs.
@@ -63,8 +63,8 @@ export async function openEtcd(
     greetingTimeoutMs: PORT_LIMITS.helloTimeoutMs,
     electionTimeoutMs: config.electionTimeoutMs,
   });
-  const port = createPort(etcdListen, config, {
-    listen: (ip, number) => etcd.listener.listen(ip, number),
+  const port = createPortListener(etcdListen, config, {
+    listen: (ip, portNumber) => etcd.listener.listen(ip, portNumber),
     log: dependencies.log,
   });
   const close = (): Promise<void> => {
@@ -77,17 +77,17 @@ export async function openEtcd(
     throw error;
   });
   const url = etcdClientUrl(config, etcd.listener, dependencies.tls !== null);
-  const bound = formatAddress(etcd.listener);
+  const boundAddress = formatAddress(etcd.listener);
   return {
-    address: bound,
+    address: boundAddress,
     url,
-    enter: (phase) => {
+    setPhase: (phase) => {
       etcd.phase = phase;
     },
     serve: (parts, security) => {
-      security.noteBound(etcd.listener.host);
+      security.recordListenHost(etcd.listener.host);
       etcd.serve(parts, security);
-      dependencies.log.info({ etcdAddress: bound }, `serving etcd's API at ${url}`);
+      dependencies.log.info({ etcdAddress: boundAddress }, `serving etcd's API at ${url}`);
     },
     drain: () => etcd.drain(),
     halt: () => etcd.failAllCalls(),

@@ -9,7 +9,7 @@ import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { readDescriptorLimit } from "./descriptor-limit.ts";
-import { createPort } from "./listen-by-name.ts";
+import { createPortListener } from "./listen-by-name.ts";
 import type { NodeAssembly } from "./node-assembly.ts";
 
 /** The running HTTP server for metrics and health probes, which the `http-listen` setting enables. */
@@ -46,8 +46,8 @@ export async function openMonitor(
     clock,
     log,
   });
-  const port = createPort(httpListen, config, {
-    listen: (ip, number) => monitor.port.listen(ip, number),
+  const port = createPortListener(httpListen, config, {
+    listen: (ip, number) => monitor.httpServer.listen(ip, number),
     log,
   });
   const close = (): Promise<void> => {
@@ -58,12 +58,12 @@ export async function openMonitor(
     await close();
     throw error;
   });
-  const bound = formatAddress(monitor.port);
+  const bound = formatAddress(monitor.httpServer);
   log.info({ httpAddress: bound }, `serving /metrics, /livez and /readyz at http://${bound}`);
   const enter = (phase: NodePhase): void => {
     monitor.phase = phase;
   };
-  return { address: bound, meter: monitor.meter, enter, close };
+  return { address: bound, meter: monitor.eventMetrics, enter, close };
 }
 
 export function monitoredNode(node: NodeAssembly): MonitoredNode {

@@ -36,7 +36,7 @@ export class NoNameYetError extends ConfigError {}
  * @throws ConfigError if no member is this machine, or several are.
  * @throws StorageError if the directory has data that cannot be read.
  */
-export async function withOwnName(
+export async function withNodeNameAndAddresses(
   config: NodeConfig,
   machine: Machine = THIS_MACHINE,
   usesStoredName = true,
@@ -76,14 +76,14 @@ async function findNameInCluster(config: NodeConfig, machine: Machine): Promise<
   );
   if (matchByAddress !== undefined) return matchByAddress.id;
   const ownHostname = machine.hostname().toLowerCase();
-  const label = firstLabel(ownHostname);
+  const shortHostname = firstDnsLabel(ownHostname);
   const matchByName = [
     members.filter((member) => hostOf(member) === ownHostname),
-    members.filter((member) => isEitherShortFormOfOther(hostOf(member), ownHostname)),
-    members.filter(({ id }) => [ownHostname, label].includes(id.toLowerCase())),
+    members.filter((member) => differOnlyByAppendedDomain(hostOf(member), ownHostname)),
+    members.filter(({ id }) => [ownHostname, shortHostname].includes(id.toLowerCase())),
   ].find((found) => found.length === 1)?.[0];
   if (matchByName !== undefined) return matchByName.id;
-  if (ownAddressIn(members, label) !== null) return label;
+  if (ownAddressIn(members, shortHostname) !== null) return shortHostname;
   return await findNameByIp(members, machine);
 }
 
@@ -115,7 +115,7 @@ function hostOf({ address }: Member): string {
   return (parseAddress(address)?.host ?? "").toLowerCase().replace(/\.$/u, "");
 }
 
-function firstLabel(host: string): string {
+function firstDnsLabel(host: string): string {
   return host.split(".")[0] ?? "";
 }
 
@@ -123,7 +123,7 @@ function firstLabel(host: string): string {
  * Whether one host name is the other with a domain appended. True for `a` and `a.example`, false
  * for `a.east` and `a.west`.
  */
-function isEitherShortFormOfOther(one: string, other: string): boolean {
+function differOnlyByAppendedDomain(one: string, other: string): boolean {
   return one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 

@@ -30,7 +30,7 @@ export const EXIT = {
  * included in the log line.
  */
 export function exitOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
-  const end = (error: unknown): void => {
+  const logAndExit = (error: unknown): void => {
     if (error instanceof ApplicationError) {
       log.fatal({ err: error, code: error.code, exitCode: EXIT.bug }, error.message);
       process.stderr.write(`error: ${visibleLines(error.message)}\n`);
@@ -39,8 +39,8 @@ export function exitOnUnhandled(log: Logger, saveTrace: () => string | null = ()
     }
     process.exit(EXIT.bug);
   };
-  process.on("uncaughtException", end);
-  process.on("unhandledRejection", end);
+  process.on("uncaughtException", logAndExit);
+  process.on("unhandledRejection", logAndExit);
 }
 
 /**
@@ -83,7 +83,7 @@ const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGPWR", "SIGXCPU"] as co
 const RELOAD_SIGNALS = ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 
 const INIT_PID = 1;
-const STANDARD_STREAMS = [0, 1, 2] as const;
+const STDIO_DESCRIPTORS = [0, 1, 2] as const;
 
 /**
  * Handles stop and reload signals explicitly, from startup on. The default actions are unsuitable
@@ -93,7 +93,9 @@ const STANDARD_STREAMS = [0, 1, 2] as const;
 export class SignalHandler {
   readonly #log: Logger;
   readonly #reopenLog: () => boolean;
-  readonly #terminals: readonly number[] = STANDARD_STREAMS.filter((stream) => isatty(stream));
+  readonly #ttyDescriptorsAtStartup: readonly number[] = STDIO_DESCRIPTORS.filter((stream) =>
+    isatty(stream),
+  );
   #server: Pick<QuorateServer, "stop"> | null = null;
   #isStopping = false;
   /**
@@ -110,7 +112,7 @@ export class SignalHandler {
     this.#log = log;
     this.#reopenLog = reopenLog;
     for (const signal of STOP_SIGNALS) process.on(signal, () => this.#stop(signal));
-    for (const signal of RELOAD_SIGNALS) process.on(signal, () => this.#reload(signal));
+    for (const signal of RELOAD_SIGNALS) process.on(signal, () => this.#onReloadSignal(signal));
   }
 
   /** The server has started: from now on, signals stop it gracefully. */
@@ -159,10 +161,10 @@ export class SignalHandler {
     if (!mustWait) killSelf(signal);
   }
 
-  #reload(signal: (typeof RELOAD_SIGNALS)[number]): void {
+  #onReloadSignal(signal: (typeof RELOAD_SIGNALS)[number]): void {
     // SIGHUP is also sent when the terminal is closed, and then it means "stop". In that case, a
     // stream that was a TTY at startup no longer is one.
-    if (signal === "SIGHUP" && this.#terminals.some((stream) => !isatty(stream))) {
+    if (signal === "SIGHUP" && this.#ttyDescriptorsAtStartup.some((stream) => !isatty(stream))) {
       this.#stop(signal);
       return;
     }

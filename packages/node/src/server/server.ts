@@ -17,7 +17,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { RaftConfig } from "../raft/index.ts";
 import { assert, RAFT_DEFAULTS } from "../raft/index.ts";
-import { limitedLog } from "../reports/limited-log.ts";
+import { rateLimitedLog } from "../reports/limited-log.ts";
 import { silentLogger, type Log } from "../reports/log.ts";
 import { createIdentity } from "../reports/node-status.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
@@ -36,20 +36,20 @@ import {
 } from "../storage/index.ts";
 import { NodeTrace } from "../trace/node-trace.ts";
 import type { Replacement } from "../transport/succession.ts";
-import { PEER_LINK_DEFAULTS, SLOW_PEER_LINKS } from "../transport/tcp-transport.ts";
+import { PEER_LINK_DEFAULTS, SLOW_PEER_LINK_LIMITS } from "../transport/tcp-transport.ts";
 import type { PeerRefusal } from "./assembly-options.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { awaitMembership, awaitRecovery } from "./await-membership.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
 import { FailureBoundary } from "./failure-boundary.ts";
 import { handOver } from "./hand-over.ts";
-import { type ListenByName, createPort } from "./listen-by-name.ts";
+import { type ListenByName, createPortListener } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { createMemoryBudget } from "./open-budget.ts";
 import { openDirectory } from "./open-directory.ts";
-import { type OpenEtcd, openEtcd } from "./open-etcd.ts";
+import { type EtcdPortHandle, openEtcd } from "./open-etcd.ts";
 import { monitoredNode, type OpenMonitor, openMonitor } from "./open-monitor.ts";
-import { withOwnName } from "./own-name.ts";
+import { withNodeNameAndAddresses } from "./own-name.ts";
 import { StartupSnapshotLoader } from "./startup-snapshot-loader.ts";
 import { systemClock } from "./system-clock.ts";
 import { systemRandom } from "./system-random.ts";
@@ -61,7 +61,10 @@ export interface ServerDependencies {
   readonly application?: AnyApplication;
   /** Default: no log. */
   readonly log?: Logger;
-  /** The node's certificate, if the caller has opened it. The server closes it. Default: from `config`. */
+  /**
+   * The node's certificate, if the caller has opened it. The server closes it. Default: from
+   * `config`.
+   */
   readonly tls?: TlsMaterial | null;
   readonly clock?: Clock;
   readonly random?: Random;
@@ -105,7 +108,7 @@ export interface ServerDependencies {
 type ServerResources = ServerDependencies & {
   readonly budget: MemoryBudget;
   readonly monitor: OpenMonitor | null;
-  readonly etcd: OpenEtcd | null;
+  readonly etcd: EtcdPortHandle | null;
 };
 
 /**
@@ -119,19 +122,19 @@ type ServerResources = ServerDependencies & {
  * @throws ListenError if the address is in use.
  */
 export async function startServer(
-  given: NodeConfig,
+  givenConfig: NodeConfig,
   dependencies: ServerDependencies = {},
 ): Promise<QuorateServer> {
-  checkNodeConfig(given);
+  checkNodeConfig(givenConfig);
   // A plain copy, because later spreads would drop getters and inherited fields, such as `security`.
-  const config = await withOwnName(withDefaults(given) as NodeConfig);
+  const config = await withNodeNameAndAddresses(withDefaults(givenConfig) as NodeConfig);
   const { clock = systemClock } = dependencies;
-  const log = limitedLog(dependencies.log ?? silentLogger(), clock);
+  const log = rateLimitedLog(dependencies.log ?? silentLogger(), clock);
   // Open the TLS files first, so that a bad key leaves no new data directory behind.
   const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
   const budget = createMemoryBudget(config, { clock, log });
   let monitor: OpenMonitor | null = null;
-  let etcd: OpenEtcd | null = null;
+  let etcd: EtcdPortHandle | null = null;
   try {
     monitor = await openMonitor(config, { clock, log, tls, budget });
     etcd = await openEtcd(config, { clock, log, tls, budget, meter: monitor?.meter });
@@ -150,14 +153,14 @@ export async function startServer(
  * wait, `awaitMembership` returns "covered", and this function starts over.
  */
 async function openAndServe(
-  given: NodeConfig,
+  givenConfig: NodeConfig,
   dependencies: ServerResources,
 ): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock } = dependencies;
-  const log = limitedLog(dependencies.log ?? silentLogger(), clock);
+  const log = rateLimitedLog(dependencies.log ?? silentLogger(), clock);
   const waitingDependencies = { random: systemRandom, ...dependencies, clock, log };
-  const config = await awaitRecovery(given, waitingDependencies);
+  const config = await awaitRecovery(givenConfig, waitingDependencies);
   if (isReplaced(config.dataDirectory)) {
     throw replacedError(config.dataDirectory, config.autoJoin === true);
   }
@@ -165,10 +168,10 @@ async function openAndServe(
     config.autoJoin === true &&
     (await awaitMembership(config, waitingDependencies)) === "covered"
   ) {
-    return openAndServe(given, dependencies);
+    return openAndServe(givenConfig, dependencies);
   }
   dependencies.monitor?.enter({ kind: "loading" });
-  dependencies.etcd?.enter({ kind: "loading" });
+  dependencies.etcd?.setPhase({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
   warnIfApplyGetsNoContext(application, log);
   const store = new KvStateMachine(application, clock);
@@ -216,7 +219,7 @@ async function serve(
   config: NodeConfig,
   storage: SqliteStorage,
   dependencies: ServerResources,
-  restoredStore: () => Promise<KvStateMachine>,
+  finishLoadingStore: () => Promise<KvStateMachine>,
 ): Promise<QuorateServer> {
   const { warning } = storage;
   if (warning !== null) {
@@ -224,7 +227,7 @@ async function serve(
     (dependencies.log ?? silentLogger()).warn({ code: "damaged" }, text);
   }
   try {
-    const server = new QuorateServer(config, storage, dependencies, await restoredStore());
+    const server = new QuorateServer(config, storage, dependencies, await finishLoadingStore());
     await server.open();
     storage.forgetRecoveredEntries();
     return server;
@@ -243,14 +246,14 @@ export class QuorateServer {
   readonly #node: NodeAssembly;
   readonly #tls: TlsMaterial | null;
   readonly #monitor: OpenMonitor | null;
-  readonly #etcd: OpenEtcd | null;
+  readonly #etcd: EtcdPortHandle | null;
   readonly #trace: NodeTrace;
-  readonly #boundary: FailureBoundary | undefined;
+  readonly #failureBoundary: FailureBoundary | undefined;
   readonly #onHalted: ((error: Error) => void) | undefined;
   readonly #halted = Promise.withResolvers<void>();
   #joiner: Joiner | null = null;
   #failure: Error | null = null;
-  #port: ListenByName | null = null;
+  #listener: ListenByName | null = null;
   #stopped: Promise<void> | null = null;
 
   /** Only {@link startServer} calls this. */
@@ -264,9 +267,9 @@ export class QuorateServer {
     this.#storage = storage;
     const { clock = systemClock, onHalted, onRefused } = dependencies;
     this.#onHalted = onHalted;
-    this.#boundary =
+    this.#failureBoundary =
       onHalted === undefined ? undefined : new FailureBoundary(clock, (error) => this.halt(error));
-    this.#clock = this.#boundary?.clock ?? clock;
+    this.#clock = this.#failureBoundary?.clock ?? clock;
     this.#log = dependencies.log ?? silentLogger();
     this.#tls = dependencies.tls ?? null;
     this.#monitor = dependencies.monitor;
@@ -282,19 +285,19 @@ export class QuorateServer {
       isRestored: true,
       raft: { ...toRaftConfig(config), nodeId },
       config: withDefaults(config),
-      port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
+      portLimits: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,
       etcdUrl: this.#etcd?.url,
-      links: config.slow === true ? SLOW_PEER_LINKS : PEER_LINK_DEFAULTS,
+      peerLinkLimits: config.slow === true ? SLOW_PEER_LINK_LIMITS : PEER_LINK_DEFAULTS,
       budget: dependencies.budget,
-      exits: {
+      exitHandlers: {
         crash: () => process.kill(process.pid, "SIGKILL"),
         failDisk: dependencies.onFailure ?? abort,
       },
-      boundary: this.#boundary,
+      failureBoundary: this.#failureBoundary,
       onRefused,
-      onReplaced: (replacement) => this.#haltAsSuperseded(replacement, dependencies),
-      onContradicted: (evidence) => {
+      onClusterReplaced: (replacement) => this.#haltAsSuperseded(replacement, dependencies),
+      onCommittedLogConflict: (evidence) => {
         const error = contradictedError(config.dataDirectory, evidence);
         this.halt(error);
         dependencies.onReplaced?.(error);
@@ -306,7 +309,7 @@ export class QuorateServer {
       clock: this.#clock,
       random: dependencies.random ?? systemRandom,
       stack: systemStack,
-      log: limitedLog(this.#log, clock),
+      log: rateLimitedLog(this.#log, clock),
       wallMs: () => Date.now(),
       residentBytes: () => memory.bytes,
     });
@@ -363,23 +366,23 @@ export class QuorateServer {
       const { message: problem, remedy } = KEY_MISSING;
       throw new ConfigError([{ key: "cluster-key", problem, remedy }]);
     }
-    this.#port = createPort(
+    this.#listener = createPortListener(
       this.#config.listenAddress,
       this.#config,
       { listen: (ip, port) => this.#node.listen(ip, port), log: this.#log },
       () => this.status().members,
     );
-    await this.#port.open();
+    await this.#listener.open();
     this.#node.begin();
     this.#etcd?.serve(this.#node.etcdParts(), this.#node.security);
     this.#setPhase("serving");
-    if (this.#config.autoJoin === true) this.#finishJoining();
+    if (this.#config.autoJoin === true) this.#startJoiner();
   }
 
   #setPhase(kind: "serving" | "stopping"): void {
     const phase = { kind, node: monitoredNode(this.#node) };
     this.#monitor?.enter(phase);
-    this.#etcd?.enter(phase);
+    this.#etcd?.setPhase(phase);
   }
 
   #haltAsSuperseded(replacement: Replacement, { onReplaced }: ServerDependencies): void {
@@ -411,7 +414,7 @@ export class QuorateServer {
     return { name, store: sealStoreOf(dataDirectory, this.#storage.guard), onSealed: stop };
   }
 
-  #finishJoining(): void {
+  #startJoiner(): void {
     this.#joiner = assembleJoiner({
       ...this.#config,
       identity: this.status(),
@@ -430,7 +433,7 @@ export class QuorateServer {
    * `incarnation` is the data directory's unique id.
    */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
-    return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };
+    return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.encodeAllPages() };
   }
 
   /** Reads the TLS files now. If they are unusable, it logs a warning and keeps the old ones. */
@@ -504,15 +507,22 @@ export class QuorateServer {
     this.#setPhase("stopping");
     if (this.#etcd !== null) await this.#etcd.drain();
     router.beginStop();
-    this.#port?.stop();
+    this.#listener?.stop();
     this.#joiner?.stop();
     const { electionTimeoutMs, slow = false } = this.#config;
     // If all nodes stop together, a leader in slow mode would otherwise wait many seconds for a
     // successor.
-    const isAlone = (): boolean => slow && !this.status().peers.some((peer) => peer.connected);
+    const hasNoPossibleSuccessor = (): boolean =>
+      slow && !this.status().peers.some((peer) => peer.connected);
     await Promise.race([
       this.#halted.promise,
-      handOver({ driver, clock: this.#clock, electionTimeoutMs, isAlone, log: this.#log }),
+      handOver({
+        driver,
+        clock: this.#clock,
+        electionTimeoutMs,
+        hasNoPossibleSuccessor,
+        log: this.#log,
+      }),
     ]);
     await this.#node.stop();
     await this.#etcd?.close();
@@ -520,7 +530,7 @@ export class QuorateServer {
     this.#tls?.close();
     await this.#node.store.close();
     await this.#storage.close();
-    this.#boundary?.close();
+    this.#failureBoundary?.close();
   }
 }
 

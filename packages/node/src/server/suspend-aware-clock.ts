@@ -5,11 +5,11 @@ import type { Clock, Timer } from "../ports/clock.ts";
  * suspended. Every suspension causes such a gap: processes are frozen before the monotonic clock
  * stops, and resume only after the devices have woken up, which takes far longer than this.
  */
-const READ_GAP_MS = 1;
+const CHECK_AFTER_IDLE_MS = 1;
 /** Interval between checks when the clock is read continuously. */
 const CHECK_INTERVAL_MS = 10;
 /** Resolution of /proc/uptime. A measurement may be off by this much in either direction. */
-const UPTIME_STEP_MS = 10;
+const UPTIME_RESOLUTION_MS = 10;
 /**
  * How many times the offset between uptime and the monotonic clock is measured at startup. The
  * measurement that took the least time is used.
@@ -34,33 +34,33 @@ export class SuspendAwareClock implements Clock {
   #lastReadAtMs: number;
 
   /**
-   * @param awake A clock that stops while the machine is suspended. `after` and `soon` delegate to
-   * it, so timers do not count suspended time.
+   * @param awakeClock A clock that stops while the machine is suspended. `after` and `soon`
+   * delegate to it, so timers do not count suspended time.
    */
-  constructor(awake: Clock, readUptime: ReadUptime) {
-    this.#awakeClock = awake;
+  constructor(awakeClock: Clock, readUptime: ReadUptime) {
+    this.#awakeClock = awakeClock;
     this.#readUptime = readUptime;
     this.#initialOffsetMs = this.#measureOffset();
-    this.#lastCheckedAtMs = awake.nowMs();
+    this.#lastCheckedAtMs = awakeClock.nowMs();
     this.#lastReadAtMs = this.#lastCheckedAtMs;
   }
 
   nowMs(): number {
     const awakeMs = this.#awakeClock.nowMs();
-    const isDue =
-      awakeMs - this.#lastReadAtMs >= READ_GAP_MS ||
+    const isSuspendCheckDue =
+      awakeMs - this.#lastReadAtMs >= CHECK_AFTER_IDLE_MS ||
       awakeMs - this.#lastCheckedAtMs >= CHECK_INTERVAL_MS;
     this.#lastReadAtMs = awakeMs;
-    if (!isDue) return awakeMs + this.#suspendedMs;
+    if (!isSuspendCheckDue) return awakeMs + this.#suspendedMs;
     this.#lastCheckedAtMs = awakeMs;
     const uptimeMs = this.#readUptime();
     // Read the monotonic clock again, after the uptime. With the earlier reading, a pause of the
     // process between the two reads would look like a suspension.
     const nowMs = this.#awakeClock.nowMs();
     const suspendedMs = uptimeMs === null ? 0 : uptimeMs - nowMs - this.#initialOffsetMs;
-    if (suspendedMs > this.#suspendedMs + 2 * UPTIME_STEP_MS) {
+    if (suspendedMs > this.#suspendedMs + 2 * UPTIME_RESOLUTION_MS) {
       // Round up: nothing may appear fresher than it is.
-      this.#suspendedMs = suspendedMs + UPTIME_STEP_MS;
+      this.#suspendedMs = suspendedMs + UPTIME_RESOLUTION_MS;
     }
     return nowMs + this.#suspendedMs;
   }
@@ -74,14 +74,16 @@ export class SuspendAwareClock implements Clock {
   }
 
   #measureOffset(): number {
-    let best = { tookMs: Number.POSITIVE_INFINITY, aheadMs: 0 };
+    let fastestSample = { tookMs: Number.POSITIVE_INFINITY, aheadMs: 0 };
     for (let sample = 0; sample < INITIAL_SAMPLES; sample += 1) {
       const beforeMs = this.#awakeClock.nowMs();
       const uptimeMs = this.#readUptime();
       const afterMs = this.#awakeClock.nowMs();
       const tookMs = afterMs - beforeMs;
-      if (uptimeMs !== null && tookMs < best.tookMs) best = { tookMs, aheadMs: uptimeMs - afterMs };
+      if (uptimeMs !== null && tookMs < fastestSample.tookMs) {
+        fastestSample = { tookMs, aheadMs: uptimeMs - afterMs };
+      }
     }
-    return best.aheadMs;
+    return fastestSample.aheadMs;
   }
 }

@@ -10,30 +10,30 @@ import type {
   SetFaultsRequest,
   NodeId,
 } from "@quorate/wire";
-import { NEWEST_LEVEL, formatOf } from "../kv/primitives/features.ts";
+import { NEWEST_LEVEL, formatNumberOfLevel } from "../kv/primitives/features.ts";
 import type { MemberLevels } from "../membership/roster.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
 
-type Done = (result: ClientReply | Refusal) => void;
+type ReplyCallback = (result: ClientReply | Refusal) => void;
 
 export function setFaults(
   node: ServiceDependencies,
   { requestId, rules, ttlMs }: SetFaultsRequest,
-  done: Done,
+  done: ReplyCallback,
 ): void {
   if (node.faults === null) return done({ code: "faultsNotAllowed" });
-  const message = node.faults.setRules(rules, ttlMs);
-  if (message !== null) done({ code: "invalid", message });
+  const validationError = node.faults.setLinkRules(rules, ttlMs);
+  if (validationError !== null) done({ code: "invalid", message: validationError });
   else done({ type: "SetFaultsReply", requestId, rules, ttlMs: rules.length === 0 ? 0 : ttlMs });
 }
 
 export function changeMembers(
   node: ServiceDependencies,
   request: ChangeMembersRequest,
-  done: Done,
+  done: ReplyCallback,
 ): void {
-  const refusal = node.disk.refuseWrites();
+  const refusal = node.disk.writeRefusal();
   if (refusal !== null) return done(refusal);
   node.membership.change(request, (outcome) => {
     if (outcome.kind === "done") {
@@ -50,11 +50,11 @@ export function changeMembers(
 export function moveLeader(
   node: ServiceDependencies,
   { requestId, target }: MoveLeaderRequest,
-  done: Done,
+  done: ReplyCallback,
 ): void {
   // If the callback runs synchronously, the transfer was refused before it began, and had no
   // effect. A later failure has the outcome `unknown`, because the transfer may still succeed.
-  let begun = false;
+  let hasTransferBegun = false;
   node.driver.transferLeadership(target, (outcome) => {
     if (outcome.kind === "moved") {
       const { leaderId, term } = outcome;
@@ -62,15 +62,23 @@ export function moveLeader(
       return;
     }
     const { code, leaderId, reason } = outcome;
-    const refusal: Refusal = { code, leaderId, outcome: begun ? "unknown" : "notApplied" };
+    const refusal: Refusal = {
+      code,
+      leaderId,
+      outcome: hasTransferBegun ? "unknown" : "notApplied",
+    };
     if (code !== "transferFailed") done(refusal);
-    else if (begun || isEligible(node, target)) done({ ...refusal, message: reason });
-    else done({ ...refusal, reason: "invalidTarget", message: reason });
+    else if (hasTransferBegun || isValidTransferTarget(node, target)) {
+      done({ ...refusal, message: reason });
+    } else done({ ...refusal, reason: "invalidTarget", message: reason });
   });
-  begun = true;
+  hasTransferBegun = true;
 }
 
-function isEligible(node: ServiceDependencies, target: MoveLeaderRequest["target"]): boolean {
+function isValidTransferTarget(
+  node: ServiceDependencies,
+  target: MoveLeaderRequest["target"],
+): boolean {
   const { leaderId, configuration } = node.driver.view();
   return target === null || (target !== leaderId && configuration.voters.includes(target));
 }
@@ -83,40 +91,43 @@ function isEligible(node: ServiceDependencies, target: MoveLeaderRequest["target
 export function finishUpgrade(
   node: ServiceDependencies,
   { requestId, dryRun }: FinishUpgradeRequest,
-  done: Done,
+  done: ReplyCallback,
 ): void {
   const { driver, store, proposer } = node;
   const { role, leaderId, origin } = driver.view();
   if (role !== "leader") {
     return done({ code: leaderId === null ? "noLeader" : "notLeader", leaderId });
   }
-  const levels = node.roster.levels();
-  const level = Math.max(NEWEST_LEVEL, ...[...levels.values()].map((one) => one ?? 0));
-  const formats = { previousFormat: formatOf(store.level), format: formatOf(level) };
+  const levelByMember = node.roster.levels();
+  const targetLevel = Math.max(NEWEST_LEVEL, ...[...levelByMember.values()].map((one) => one ?? 0));
+  const formats = {
+    previousFormat: formatNumberOfLevel(store.level),
+    format: formatNumberOfLevel(targetLevel),
+  };
   const reply = { type: "FinishUpgradeReply", requestId, ...formats } as const;
-  if (store.level === level) return done(reply);
-  const refusal = checkMemberLevels(levels, level) ?? node.disk.refuseWrites();
+  if (store.level === targetLevel) return done(reply);
+  const refusal = checkMemberLevels(levelByMember, targetLevel) ?? node.disk.writeRefusal();
   if (refusal !== null) return done(refusal);
   // An upgrade must wait until the cluster's unique id (`origin`) is committed. The leader commits
   // that id by itself shortly, so tell the client to retry.
   if (origin === null) return done({ code: "notReady" });
   if (dryRun) return done(reply);
-  proposer.propose({ kind: "upgrade", level }, null, (outcome) => {
+  proposer.propose({ kind: "upgrade", level: targetLevel }, null, (outcome) => {
     if (outcome.kind === "applied") done(reply);
     else done({ code: outcome.code, leaderId: outcome.leaderId, outcome: outcome.kind });
   });
 }
 
-function checkMemberLevels(levels: MemberLevels, wanted: number): Refusal | null {
-  const stepFor = (action: string, matches: (level: number | null) => boolean): string[] => {
+function checkMemberLevels(levels: MemberLevels, targetLevel: number): Refusal | null {
+  const remedyFor = (action: string, matches: (level: number | null) => boolean): string[] => {
     const ids: NodeId[] = [...levels].filter(([, level]) => matches(level)).map(([id]) => id);
     return ids.length === 0 ? [] : [`${action} ${ids.join(", ")}`];
   };
-  const steps = [
-    ...stepFor("upgrade", (level) => level !== null && level < wanted),
-    ...stepFor("start, reconnect or remove", (level) => level === null),
+  const remedies = [
+    ...remedyFor("upgrade", (level) => level !== null && level < targetLevel),
+    ...remedyFor("start, reconnect or remove", (level) => level === null),
   ];
-  if (steps.length === 0) return null;
-  const message = `every member must be up and run the new version: first ${steps.join("; ")}`;
+  if (remedies.length === 0) return null;
+  const message = `every member must be up and run the new version: first ${remedies.join("; ")}`;
   return { code: "notUpgraded", message };
 }

@@ -4,21 +4,21 @@ import type { DecodedCommand } from "../kv/commands/kv-command.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
 
 /** A callback that receives the TTLs of the leases that a keep-alive entry is certain to renew. */
-type OnCertain = (ttls: ReadonlyMap<LeaseId, number>) => void;
+type OnCertainRenewals = (ttls: ReadonlyMap<LeaseId, number>) => void;
 
 interface Renewal {
   readonly term: Term;
   readonly proposedAtMs: number;
-  readonly onCertain: OnCertain;
+  readonly onCertain: OnCertainRenewals;
 }
 
 /**
  * A keep-alive gets an early reply only after waiting this long. Looking ahead decodes entries a
  * second time, which is not worthwhile for a short backlog.
  */
-const WAIT_MS = 100;
+const EARLY_REPLY_AFTER_MS = 100;
 /** Approximate bytes of entries decoded in one step. */
-const STEP_BYTES = 64 * 1024;
+const SCAN_BYTES_PER_STEP = 64 * 1024;
 
 /**
  * Lets the leader answer lease keep-alives that are committed, but are stuck behind an entry that
@@ -29,8 +29,8 @@ const STEP_BYTES = 64 * 1024;
 export class EarlyRenewals {
   readonly #node: ServiceDependencies;
   /** The keep-alives that await a result, by log index, oldest first. */
-  readonly #waiting = new Map<LogIndex, Renewal>();
-  #bytesLeft = 0;
+  readonly #pendingRenewals = new Map<LogIndex, Renewal>();
+  #scanBytesLeft = 0;
   /* The look-ahead state: the last scanned index, and the effects of the entries up to it. */
   #scannedIndex = 0;
   #scannedClusterTimeMs = 0;
@@ -42,13 +42,13 @@ export class EarlyRenewals {
   }
 
   /** Call right after a keep-alive was appended. Call the returned function once it has an outcome. */
-  add(onCertain: OnCertain): () => void {
+  add(onCertain: OnCertainRenewals): () => void {
     const { driver, clock } = this.#node;
     const { lastLogIndex: index, currentTerm: term } = driver.view();
     const renewal = { term, proposedAtMs: clock.nowMs(), onCertain };
-    this.#waiting.set(index, renewal);
+    this.#pendingRenewals.set(index, renewal);
     return () => {
-      if (this.#waiting.get(index) === renewal) this.#waiting.delete(index);
+      if (this.#pendingRenewals.get(index) === renewal) this.#pendingRenewals.delete(index);
     };
   }
 
@@ -56,34 +56,36 @@ export class EarlyRenewals {
   onStep(commitIndex: LogIndex): void {
     const { driver, clock } = this.#node;
     const { lastApplied } = driver;
-    if (this.#waiting.size === 0 || lastApplied >= commitIndex) return;
+    if (this.#pendingRenewals.size === 0 || lastApplied >= commitIndex) return;
     for (const [id, index] of this.#revokedAtIndex) {
       if (index <= lastApplied) this.#revokedAtIndex.delete(id);
     }
     this.#scannedIndex = Math.max(this.#scannedIndex, lastApplied);
-    this.#bytesLeft = STEP_BYTES;
-    for (const [index, renewal] of this.#waiting) {
-      if (index > commitIndex || clock.nowMs() - renewal.proposedAtMs < WAIT_MS) return;
+    this.#scanBytesLeft = SCAN_BYTES_PER_STEP;
+    for (const [index, renewal] of this.#pendingRenewals) {
+      if (index > commitIndex || clock.nowMs() - renewal.proposedAtMs < EARLY_REPLY_AFTER_MS) {
+        return;
+      }
       if (!this.#scanUpTo(index, renewal)) return;
-      this.#waiting.delete(index);
+      this.#pendingRenewals.delete(index);
     }
   }
 
   /**
    * Scans the entries up to `index`. Returns false if it stopped early, for example after
-   * `STEP_BYTES`. The driver's next step then resumes the scan.
+   * `SCAN_BYTES_PER_STEP`. The driver's next step then resumes the scan.
    */
   #scanUpTo(index: LogIndex, { term, onCertain }: Renewal): boolean {
     while (this.#scannedIndex < index) {
       const entry = this.#node.driver.entryAt(this.#scannedIndex + 1);
-      if (entry === null || this.#bytesLeft < 0) return false;
+      if (entry === null || this.#scanBytesLeft < 0) return false;
       this.#scannedIndex = entry.index;
       if (entry.kind !== "command") continue;
-      this.#bytesLeft -= entry.data.length;
+      this.#scanBytesLeft -= entry.data.length;
       const command = decodeCommand(entry.data);
       this.#recordEffects(command, entry.index);
       if (entry.index === index && entry.term === term && command.kind === "leaseKeepAlive") {
-        onCertain(this.#certainTtls(command.leaseIds, command.principal ?? null));
+        onCertain(this.#ttlsOfCertainRenewals(command.leaseIds, command.principal ?? null));
       }
     }
     return true;
@@ -97,7 +99,10 @@ export class EarlyRenewals {
     if (changesAccess) this.#accessChangedAtIndex = index;
   }
 
-  #certainTtls(ids: readonly LeaseId[], principal: Principal | null): Map<LeaseId, number> {
+  #ttlsOfCertainRenewals(
+    ids: readonly LeaseId[],
+    principal: Principal | null,
+  ): Map<LeaseId, number> {
     const { store, driver } = this.#node;
     const ttls = new Map<LeaseId, number>();
     if (this.#accessChangedAtIndex > driver.lastApplied) return ttls;

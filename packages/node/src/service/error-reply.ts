@@ -38,6 +38,6 @@ function describeLostFiles(
   { identity, disk }: ServiceDependencies,
   code: Refusal["code"],
 ): string | null {
-  if (code !== "noLeader" || disk.loss === null) return null;
-  return `${identity.nodeId} has lost its files: ${disk.loss}; ${LOST_FILES_REMEDY}`;
+  if (code !== "noLeader" || disk.lostFileDescription === null) return null;
+  return `${identity.nodeId} has lost its files: ${disk.lostFileDescription}; ${LOST_FILES_REMEDY}`;
 }

@@ -26,10 +26,10 @@ interface KeepAlive {
 const BATCH_MAX_LEASES = 4096;
 
 /** Minimum interval between batches, so that thousands of keep-alives a second need few entries. */
-const BATCH_MS = 50;
+const BATCH_INTERVAL_MS = 50;
 
 /** Maximum total size of the keys in one page of a lease's keys. */
-const PAGE_BYTES: number = 4 * 1024 * 1024;
+const KEY_PAGE_MAX_BYTES: number = 4 * 1024 * 1024;
 
 /** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
@@ -40,7 +40,7 @@ export class LeaseRequests {
   readonly earlyRenewals: EarlyRenewals;
   readonly #node: ServiceDependencies;
   readonly #reads: ReadRequests;
-  #waiting: KeepAlive[] = [];
+  #queuedKeepAlives: KeepAlive[] = [];
   #isScheduled = false;
 
   constructor(node: ServiceDependencies, reads: ReadRequests) {
@@ -51,23 +51,26 @@ export class LeaseRequests {
 
   /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
   keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
-    const refusal = this.#checkCanServe() ?? this.#node.disk.refuseWrites();
+    const refusal = this.#checkCanServe() ?? this.#node.disk.writeRefusal();
     if (refusal !== null) {
       done(refusal);
       return;
     }
-    this.#waiting.push({ request, done, principal });
-    if (!this.#isScheduled) this.#schedule(0);
+    this.#queuedKeepAlives.push({ request, done, principal });
+    if (!this.#isScheduled) this.#scheduleBatch(0);
   }
 
   timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenWritable?: WhenWritable): void {
     const { requestId, leaseId, keysAfter } = request;
-    this.#whenFresh(done, whenWritable, () => {
+    this.#whenUpToDateOnLeader(done, whenWritable, () => {
       const { store, clusterClock } = this.#node;
       const { revision } = store;
       const lease = store.leaseOf(leaseId);
       const keys = request.keys ? store.leaseKeys(leaseId, keysAfter) : [];
-      const count = countWithin(keys, keysAfter === undefined ? FRAME_BODY_MAX_BYTES : PAGE_BYTES);
+      const count = countKeysThatFit(
+        keys,
+        keysAfter === undefined ? FRAME_BODY_MAX_BYTES : KEY_PAGE_MAX_BYTES,
+      );
       const hasMoreKeys = count < keys.length;
       if (hasMoreKeys && keysAfter === undefined) {
         const message = `the lease's ${keys.length} keys do not fit into one reply: use a client that reads them in pages`;
@@ -88,7 +91,7 @@ export class LeaseRequests {
   }
 
   list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenWritable?: WhenWritable): void {
-    this.#whenFresh(done, whenWritable, () => {
+    this.#whenUpToDateOnLeader(done, whenWritable, () => {
       const { store } = this.#node;
       const leases = store.leases().map(({ id }) => id);
       const encodingFlags = acceptsJoined === true ? { isJoined: acceptsJoined } : {};
@@ -96,7 +99,11 @@ export class LeaseRequests {
     });
   }
 
-  #whenFresh(done: Done, whenWritable: WhenWritable | undefined, read: () => void): void {
+  #whenUpToDateOnLeader(
+    done: Done,
+    whenWritable: WhenWritable | undefined,
+    read: () => void,
+  ): void {
     const refusal = this.#checkCanServe();
     if (refusal === null) this.#reads.whenUpToDate(done, read, whenWritable);
     else done(refusal);
@@ -109,31 +116,31 @@ export class LeaseRequests {
     return hasFeature(store, "mvcc") ? null : { code: "notUpgraded" };
   }
 
-  #schedule(delayMs: number): void {
+  #scheduleBatch(delayMs: number): void {
     this.#isScheduled = true;
-    this.#node.clock.after(delayMs, () => this.#propose());
+    this.#node.clock.after(delayMs, () => this.#proposeBatch());
   }
 
-  #propose(): void {
-    const batch = this.#waiting.splice(0, BATCH_MAX_LEASES);
+  #proposeBatch(): void {
+    const batch = this.#queuedKeepAlives.splice(0, BATCH_MAX_LEASES);
     if (batch.length === 0) {
       this.#isScheduled = false;
       return;
     }
-    const refusal = this.#node.disk.refuseWrites();
+    const refusal = this.#node.disk.writeRefusal();
     if (refusal !== null) {
       for (const { done } of batch) done(refusal);
-      this.#schedule(BATCH_MS);
+      this.#scheduleBatch(BATCH_INTERVAL_MS);
       return;
     }
     for (const group of Map.groupBy(batch, ({ principal }) => JSON.stringify(principal)).values()) {
-      this.#renew(group);
+      this.#proposeRenewal(group);
     }
-    this.#schedule(BATCH_MS);
+    this.#scheduleBatch(BATCH_INTERVAL_MS);
   }
 
   /** Proposes one entry for the keep-alives of one principal. */
-  #renew(group: readonly KeepAlive[]): void {
+  #proposeRenewal(group: readonly KeepAlive[]): void {
     const { proposer, store } = this.#node;
     const leaseIds = [...new Set(group.map(({ request }) => request.leaseId))];
     const unanswered = new Set(group);
@@ -160,7 +167,7 @@ export class LeaseRequests {
 }
 
 /** The number of leading keys that fit into `maxBytes`. */
-function countWithin(keys: readonly Uint8Array[], maxBytes: number): number {
+function countKeysThatFit(keys: readonly Uint8Array[], maxBytes: number): number {
   let bytes = 0;
   const firstOverLimit = keys.findIndex((key) => (bytes += key.length) > maxBytes);
   return firstOverLimit < 0 ? keys.length : firstOverLimit;

@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@quorate/wire";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { ReadFreshness } from "../driver/read-freshness.ts";
-import type { AimedFaults } from "../faults/aimed-faults.ts";
+import type { InjectedFaults } from "../faults/injected-faults.ts";
 import type { Handshakes } from "../membership/handshakes.ts";
 import type { JoinHandler } from "../membership/join-handler.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -21,14 +21,14 @@ export interface ServiceDependencies extends Replica {
   readonly joins: JoinHandler;
   readonly handshakes: Handshakes;
   /** Keeps the old data format until an operator finishes an upgrade. */
-  readonly hold: UpgradeHold;
-  readonly freshness: ReadFreshness;
+  readonly upgradeHold: UpgradeHold;
+  readonly readFreshness: ReadFreshness;
   readonly progress: ProgressMonitor;
   readonly disk: Disk;
   readonly clusterClock: ClusterClock;
   readonly proposer: Proposer;
-  readonly budget: MemoryBudget;
+  readonly memoryBudget: MemoryBudget;
   /** Null if fault injection is disabled. */
-  readonly faults: AimedFaults | null;
+  readonly faults: InjectedFaults | null;
   status(): NodeStatus;
 }

@@ -27,7 +27,7 @@ import { type OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
 interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
-  readonly budget: MemoryBudget;
+  readonly memoryBudget: MemoryBudget;
   readonly router: RequestRouter;
   readonly forwarder: Forwarder;
   readonly backups: BackupRequests;
@@ -48,7 +48,7 @@ export type RevocableWatch = OpenWatch & Revocable;
 /** A stream of a node's status and events. It sends nothing before `start`. */
 export type OpenSubscription = Pick<Subscription, "start" | "onDrain" | "end"> & Revocable;
 
-type Reply = (reply: ClientReply) => void;
+type ReplyCallback = (reply: ClientReply) => void;
 
 /**
  * The node's API for its front ends, which serve the client protocols (Quorate's own and etcd's).
@@ -91,7 +91,7 @@ export class NodeService {
   }
 
   /** Calls `reply` once, now or later. */
-  handle(request: UnaryRequest, context: RequestContext, reply: Reply): void {
+  handle(request: UnaryRequest, context: RequestContext, reply: ReplyCallback): void {
     const { caller } = context;
     const refusal = this.#authorize(request, caller);
     if (refusal !== null) reply(this.refuse(request.requestId, refusal));
@@ -101,7 +101,7 @@ export class NodeService {
   }
 
   /** The memory that the records of the reply to `request` would take, if it were built now. */
-  estimateReply(request: ClientRequest): number {
+  estimateReplyBytes(request: ClientRequest): number {
     return this.#replyMemory.estimate(request);
   }
 
@@ -111,29 +111,42 @@ export class NodeService {
    */
   #needsReservation({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
     const { router } = this.#node;
-    const { reservesReply } = traitsOf(type);
-    if (reservesReply === "always") return allowsForwarding || router.servesHere(type);
-    return reservesReply === "ifForwarded" && allowsForwarding && !router.servesHere(type);
+    const { reservesReplyMemory } = traitsOf(type);
+    if (reservesReplyMemory === "always") return allowsForwarding || router.servesHere(type);
+    return reservesReplyMemory === "ifForwarded" && allowsForwarding && !router.servesHere(type);
   }
 
-  #handleWithReservation(request: UnaryRequest, context: RequestContext, reply: Reply): void {
-    const serve = (accountedReply: Reply): void => this.#route(request, context, accountedReply);
-    this.#replyMemory.admit(request, context, serve, this.#createDone(request.requestId, reply));
+  #handleWithReservation(
+    request: UnaryRequest,
+    context: RequestContext,
+    reply: ReplyCallback,
+  ): void {
+    const serve = (accountedReply: ReplyCallback): void =>
+      this.#route(request, context, accountedReply);
+    this.#replyMemory.admit(
+      request,
+      context,
+      serve,
+      this.#createResultCallback(request.requestId, reply),
+    );
   }
 
   /**
    * Creates a callback that sends a reply, or turns a refusal into an error reply. It is a separate
    * method so that the closure does not keep the request in memory.
    */
-  #createDone(requestId: RequestId, reply: Reply): (result: ClientReply | Refusal) => void {
+  #createResultCallback(
+    requestId: RequestId,
+    reply: ReplyCallback,
+  ): (result: ClientReply | Refusal) => void {
     return (result) => reply("type" in result ? result : this.refuse(requestId, result));
   }
 
-  #route(request: UnaryRequest, context: RequestContext, reply: Reply): void {
+  #route(request: UnaryRequest, context: RequestContext, reply: ReplyCallback): void {
     const { router, access } = this.#node;
     const { caller } = context;
     if (caller.isEncrypted || access.policy.isAuthEnabled || request.type === "ChangeAccess") {
-      if (router.servesHere(request.type)) access.audit.accepted(request, caller);
+      if (router.servesHere(request.type)) access.audit.reportAccepted(request, caller);
       router.handle(request, this.#withAuditAndRedaction(request.type, caller, reply), context);
     } else {
       router.handle(request, reply, context);
@@ -146,7 +159,7 @@ export class NodeService {
     sink: WatchSink,
   ): RevocableWatch | Refusal {
     const watch = this.#authorize(request, caller) ?? this.#watches.open(request, sink);
-    return "code" in watch ? watch : this.#revocable(watch, watch.request, caller);
+    return "code" in watch ? watch : this.#makeRevocable(watch, watch.request, caller);
   }
 
   subscribe(
@@ -168,7 +181,7 @@ export class NodeService {
         subscription.end();
       },
     };
-    return this.#revocable(stream, request, caller);
+    return this.#makeRevocable(stream, request, caller);
   }
 
   /** Call when the caller has disconnected. */
@@ -184,11 +197,11 @@ export class NodeService {
   }
 
   #authorize(request: ClientRequest, caller: Caller): Refusal | null {
-    const refusal = this.access.policy.judge(request, caller);
+    const refusal = this.access.policy.authorize(request, caller);
     return refusal === null ? null : this.access.deny(request.type, caller, refusal);
   }
 
-  #revocable<Stream extends object>(
+  #makeRevocable<Stream extends object>(
     stream: Stream,
     request: ClientRequest,
     caller: Caller,
@@ -201,12 +214,16 @@ export class NodeService {
    * may not see in full. It is a separate method so that the closure does not keep the request in
    * memory.
    */
-  #withAuditAndRedaction(type: UnaryRequest["type"], caller: Caller, reply: Reply): Reply {
+  #withAuditAndRedaction(
+    type: UnaryRequest["type"],
+    caller: Caller,
+    reply: ReplyCallback,
+  ): ReplyCallback {
     return (outgoing) => {
       const { policy, audit } = this.access;
-      if (outgoing.type === "ErrorReply") audit.refused(type, caller, outgoing);
-      const isReduced = outgoing.type === "StatusReply" && !policy.seesFullStatus(caller);
-      reply(isReduced ? { ...outgoing, status: reducedStatus(outgoing.status) } : outgoing);
+      if (outgoing.type === "ErrorReply") audit.reportRefused(type, caller, outgoing);
+      const mustRedact = outgoing.type === "StatusReply" && !policy.seesFullStatus(caller);
+      reply(mustRedact ? { ...outgoing, status: reducedStatus(outgoing.status) } : outgoing);
     };
   }
 }

@@ -12,8 +12,8 @@ import type { Disk } from "./disk/disk.ts";
  * A member counts as stuck if it takes longer than this to apply a committed entry. The limit is
  * raised to five election timeouts if that is longer.
  */
-const LIMIT_MIN_MS = 3000;
-const LIMIT_ELECTION_TIMEOUTS = 5;
+const STUCK_AFTER_MIN_MS = 3000;
+const STUCK_AFTER_ELECTION_TIMEOUTS = 5;
 
 interface Dependencies extends Replica {
   readonly disk: Disk;
@@ -32,9 +32,9 @@ type FailedRead = Extract<ReadOutcome, { kind: "failed" }>;
  */
 export class ProgressMonitor implements DriverObserver {
   readonly #node: Dependencies;
-  readonly #limitMs: number;
+  readonly #stuckAfterMs: number;
   readonly #listeners = new Set<() => void>();
-  readonly #reads = new SequenceMap<(outcome: ReadOutcome) => void>();
+  readonly #pendingReads = new SequenceMap<(outcome: ReadOutcome) => void>();
   #nextReadId = 0;
   #leaderCommit: LogIndex = 0;
   /** What the leader had committed when the current wait began. */
@@ -47,9 +47,9 @@ export class ProgressMonitor implements DriverObserver {
 
   constructor(node: Dependencies) {
     this.#node = node;
-    this.#limitMs = Math.max(
-      pacedMs(LIMIT_MIN_MS, node.config.slow),
-      LIMIT_ELECTION_TIMEOUTS * node.identity.electionTimeoutMs,
+    this.#stuckAfterMs = Math.max(
+      pacedMs(STUCK_AFTER_MIN_MS, node.config.slow),
+      STUCK_AFTER_ELECTION_TIMEOUTS * node.identity.electionTimeoutMs,
     );
   }
 
@@ -61,7 +61,7 @@ export class ProgressMonitor implements DriverObserver {
    * The error for reads while the member is stuck, or null. Its code is `noLeader`, which makes
    * every released client try another node.
    */
-  refusal(): FailedRead | null {
+  readRefusal(): FailedRead | null {
     if (!this.isStuck) return null;
     const { identity, driver } = this.#node;
     const message = `${identity.nodeId} is not keeping up with the cluster; use another node`;
@@ -79,13 +79,13 @@ export class ProgressMonitor implements DriverObserver {
 
   /** Like the driver's `readIndex`, but fails if the member is stuck, or becomes so. */
   readIndex(done: (outcome: ReadOutcome) => void, isForClient = false): void {
-    const refusal = this.refusal();
+    const refusal = this.readRefusal();
     if (refusal !== null) return done(refusal);
     const id = this.#nextReadId++;
     const finish = (outcome: ReadOutcome): void => {
-      if (this.#reads.delete(id)) done(outcome);
+      if (this.#pendingReads.delete(id)) done(outcome);
     };
-    this.#reads.set(id, finish);
+    this.#pendingReads.set(id, finish);
     this.#node.driver.readIndex(finish, isForClient);
   }
 
@@ -96,7 +96,7 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   onApplied({ index }: LogEntry): void {
-    if (index >= this.#awaitedIndex) this.#reset();
+    if (index >= this.#awaitedIndex) this.#markProgress();
   }
 
   /**
@@ -108,12 +108,12 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   onSnapshotInstalled(): void {
-    this.#reset();
+    this.#markProgress();
   }
 
   onStep(_before: RaftView, view: RaftView): void {
-    if (!this.#isBehind(view)) return this.#reset();
-    if (!this.#isStuck && this.#isEntryArriving(view)) return this.#reset();
+    if (!this.#isBehind(view)) return this.#markProgress();
+    if (!this.#isStuck && this.#isEntryArriving(view)) return this.#markProgress();
     const { clock, identity, log } = this.#node;
     const nowMs = clock.nowMs();
     if (this.#lastStepMs === null) this.#awaitedIndex = this.#leaderCommit;
@@ -121,12 +121,12 @@ export class ProgressMonitor implements DriverObserver {
     // paused, and the missing entries may already be waiting in a socket.
     this.#waitedMs += Math.min(nowMs - (this.#lastStepMs ?? nowMs), 2 * identity.electionTimeoutMs);
     this.#lastStepMs = nowMs;
-    if (this.#waitedMs < this.#limitMs) return;
+    if (this.#waitedMs < this.#stuckAfterMs) return;
     this.#restartWait();
     if (this.#isStuck) return;
     this.#isStuck = true;
     log.warn("is not keeping up with the cluster, and refuses linearizable reads and watches");
-    clock.soon(() => this.#notify());
+    clock.soon(() => this.#onStuckStateChanged());
   }
 
   #isBehind({ role, leaderId }: RaftView): boolean {
@@ -136,13 +136,13 @@ export class ProgressMonitor implements DriverObserver {
     // A member that has lost its files, was removed or is banned by its peers will never learn of
     // another commit.
     const isOutOfCluster =
-      disk.loss !== null || handshakes.isRetired || participation.exclusion !== null;
+      disk.lostFileDescription !== null || handshakes.isRetired || participation.exclusion !== null;
     return isOutOfCluster && leaderId === null;
   }
 
   /**
    * Whether another fragment of a large entry has arrived from the leader. That counts as progress,
-   * because on a slow link one entry can take longer than `#limitMs` to arrive.
+   * because on a slow link one entry can take longer than `#stuckAfterMs` to arrive.
    */
   #isEntryArriving({ leaderId, lastLogIndex }: RaftView): boolean {
     const { driver, transport } = this.#node;
@@ -156,10 +156,10 @@ export class ProgressMonitor implements DriverObserver {
     return true;
   }
 
-  #reset(): void {
+  #markProgress(): void {
     if (this.isStuck) {
       this.#node.log.info("serves linearizable reads and watches again");
-      this.#node.clock.soon(() => this.#notify());
+      this.#node.clock.soon(() => this.#onStuckStateChanged());
     }
     this.#isStuck = false;
     this.#restartWait();
@@ -170,9 +170,9 @@ export class ProgressMonitor implements DriverObserver {
     this.#lastStepMs = null;
   }
 
-  #notify(): void {
-    const refusal = this.refusal();
-    if (refusal !== null) for (const finish of this.#reads.values()) finish(refusal);
+  #onStuckStateChanged(): void {
+    const refusal = this.readRefusal();
+    if (refusal !== null) for (const finish of this.#pendingReads.values()) finish(refusal);
     for (const listener of this.#listeners) listener();
   }
 }

@@ -55,12 +55,14 @@ export class RecoveryHandler {
   handle({ requestId, step, plan }: RecoverRequest, caller: Caller): RecoverReply | Refusal {
     const { nodeId, storageLoss = null } = this.#node.status();
     // Refuse if files are missing, because sealing would restart the node from its disk.
-    if (storageLoss !== null) return conflict(`${nodeId} has lost its files; ${LOST_FILES_REMEDY}`);
+    if (storageLoss !== null) {
+      return conflictRefusal(`${nodeId} has lost its files; ${LOST_FILES_REMEDY}`);
+    }
     const refusal = step === "seal" && this.#seal === null ? this.#trySeal(plan, caller) : null;
-    return refusal ?? { type: "RecoverReply", requestId, state: this.#state() };
+    return refusal ?? { type: "RecoverReply", requestId, state: this.#survivorState() };
   }
 
-  #state(): SurvivorState {
+  #survivorState(): SurvivorState {
     const seal = this.#seal;
     if (seal !== null) return { phase: "sealing", log: seal.log, connected: [], plan: seal.plan };
     const status = this.#node.status();
@@ -105,25 +107,32 @@ export class RecoveryHandler {
     const { driver, security } = this.#node;
     const { isTlsRequired, isAuthEnabled } = security;
     if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
-    if (isAuthEnabled && caller.principal?.kind !== "admin") return NOT_ADMIN;
-    const state = this.#state();
+    if (isAuthEnabled && caller.principal?.kind !== "admin") return NOT_ADMIN_REFUSAL;
+    const state = this.#survivorState();
     const { log } = state;
     // Nothing to do: a concurrent `quorate recover` has already recovered this node with the same
     // plan.
     if (state.plan?.id === plan.id) return null;
     if (sealOptions === undefined) {
-      return conflict(`${log.id} was started without a way to restart`);
+      return conflictRefusal(`${log.id} was started without a way to restart`);
     }
     const problem = checkSurvivor(log, plan) ?? this.#checkCanSeal(state, plan);
-    if (problem !== null) return conflict(problem);
+    if (problem !== null) return conflictRefusal(problem);
     const flags = { isTlsRequired, isAuthEnabled };
     const { clusterId } = this.#node.status();
-    const seal = { clusterId, plan, log, folder: plan.id, flags, hold: this.#node.hold.rows };
+    const seal = {
+      clusterId,
+      plan,
+      log,
+      folder: plan.id,
+      flags,
+      hold: this.#node.upgradeHold.peerTableRows,
+    };
     try {
       sealOptions.store.seal(seal);
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      return conflict(`${log.id} cannot be sealed: ${error.subject} ${error.verb}`);
+      return conflictRefusal(`${log.id} cannot be sealed: ${error.subject} ${error.verb}`);
     }
     this.#seal = seal;
     driver.halt(() => true);
@@ -137,8 +146,10 @@ export class RecoveryHandler {
 
   #checkCanSeal({ phase, log, connected }: SurvivorState, plan: RecoveryPlan): string | null {
     if (phase === "leader") return `${log.id} leads, so the cluster has a quorum`;
-    const alive = plan.lost.find((id) => connected.includes(id));
-    if (alive !== undefined) return `${alive} is not lost: ${log.id} is connected to it`;
+    const reachableLostId = plan.lost.find((id) => connected.includes(id));
+    if (reachableLostId !== undefined) {
+      return `${reachableLostId} is not lost: ${log.id} is connected to it`;
+    }
     if (this.#node.driver.view().durableIndex >= log.lastLogIndex) return null;
     return `${log.id} has entries that are not on its disk yet: free some space, or wait for the disk`;
   }
@@ -148,11 +159,11 @@ export class RecoveryHandler {
  * Only the admin may apply a recovery: a sealed node has no user database, so any other caller
  * would lose access halfway through.
  */
-const NOT_ADMIN: Refusal = {
+const NOT_ADMIN_REFUSAL: Refusal = {
   code: "permissionDenied",
   message: "only the admin, who holds the cluster key, may apply a recovery",
 };
 
-export function conflict(message: string): Required<Pick<Refusal, "code" | "message">> {
+export function conflictRefusal(message: string): Required<Pick<Refusal, "code" | "message">> {
   return { code: "conflict", message: message.slice(0, TEXT_MAX_UNITS) };
 }

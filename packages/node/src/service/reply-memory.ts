@@ -1,7 +1,7 @@
 import type { ClientReply, ClientRequest, KeyRecord, OperationAnswer } from "@quorate/wire";
 import type { Account, Reservation } from "../budget/account.ts";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
-import { RECORD_BYTES } from "../kv/reply-size.ts";
+import { REPLY_RECORD_OVERHEAD_BYTES } from "../kv/reply-size.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
@@ -12,21 +12,21 @@ import { isEssential, traitsOf } from "./request-traits.ts";
  * A reply up to this size needs no reservation: the memory already charged for its pending request
  * roughly covers it.
  */
-const SMALL_BYTES = 2048;
+const UNRESERVED_REPLY_MAX_BYTES = 2048;
 /**
  * A command for a user-defined state machine may get a reply that exceeds the memory reserved for
  * it. The leader then pauses applying entries, for 1 ms per this many excess bytes. It does so only
  * while unread replies fill at least a quarter of the memory budget.
  */
-const PACED_BYTES_PER_MS = 32 * 1024;
+const EXCESS_BYTES_PER_PAUSE_MS = 32 * 1024;
 
 interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
-  readonly budget: MemoryBudget;
+  readonly memoryBudget: MemoryBudget;
 }
 
-type Reply = (reply: ClientReply) => void;
-type Done = (result: ClientReply | Refusal) => void;
+type ReplyCallback = (reply: ClientReply) => void;
+type ResultCallback = (result: ClientReply | Refusal) => void;
 
 /** The memory of one request's reply. */
 interface Allocation {
@@ -38,7 +38,7 @@ interface Allocation {
    * A temporary account in the memory budget. It is opened on demand if the API server that
    * received the request supplied no `memory`.
    */
-  account: Account | null;
+  temporaryAccount: Account | null;
   reservation: Reservation | null;
   reservedBytes: number;
 }
@@ -64,8 +64,8 @@ export class ReplyMemory {
   admit(
     request: ClientRequest,
     context: RequestContext,
-    serve: (reply: Reply) => void,
-    done: Done,
+    serve: (reply: ReplyCallback) => void,
+    done: ResultCallback,
   ): void {
     const bytes = this.estimate(request);
     const allocation: Allocation = {
@@ -73,12 +73,12 @@ export class ReplyMemory {
       memory: context.memory,
       isEssential: isEssential(request),
       isReadOnly: traitsOf(request.type).isReadOnly,
-      account: null,
+      temporaryAccount: null,
       reservation: null,
       reservedBytes: 0,
     };
-    const reply = this.#createDone(allocation, done);
-    if (bytes <= SMALL_BYTES) return serve(reply);
+    const reply = this.#wrapWithMemoryAccounting(allocation, done);
+    if (bytes <= UNRESERVED_REPLY_MAX_BYTES) return serve(reply);
     const memory = this.#memoryOf(allocation);
     // Cap the reservation: the estimate may be too high, and must not by itself get the request
     // refused as too large.
@@ -96,20 +96,20 @@ export class ReplyMemory {
       allocation.isEssential,
     );
     if (allocation.reservation.isGranted) serve(reply);
-    else resume = context.hold();
+    else resume = context.holdLaterRequests();
   }
 
   /** Separate from `admit`, so that the closure does not retain the request. */
-  #createDone(allocation: Allocation, done: Done): Done {
+  #wrapWithMemoryAccounting(allocation: Allocation, done: ResultCallback): ResultCallback {
     return (result) => {
       const refusal = "type" in result ? this.#chargeExcess(allocation, result) : null;
-      const { account } = allocation;
+      const { temporaryAccount } = allocation;
       // From here on, the API server charges for the reply. If that server supplied `memory`, it
       // charges at once. Otherwise it charges in a promise callback, so keep the temporary account
       // open until then. If the account closed now, all the replies of this event loop iteration
       // would pile up uncounted.
-      if (account === null) allocation.reservation?.release();
-      else void Promise.resolve().then(() => close(account));
+      if (temporaryAccount === null) allocation.reservation?.release();
+      else void Promise.resolve().then(() => releaseAndClose(temporaryAccount));
       done(refusal ?? result);
     };
   }
@@ -119,16 +119,20 @@ export class ReplyMemory {
    * made the reply larger than its estimate.
    */
   #chargeExcess(allocation: Allocation, reply: ClientReply): Refusal | null {
-    const bytes = bytesOf(reply) - allocation.reservedBytes;
-    if (bytes <= SMALL_BYTES) return null;
+    const excessBytes = bytesOf(reply) - allocation.reservedBytes;
+    if (excessBytes <= UNRESERVED_REPLY_MAX_BYTES) return null;
     const memory = this.#memoryOf(allocation);
     // Unlike a transaction's reply, the reply to an application command cannot be rebuilt for a
     // retry, so it is charged with the priority of an essential request.
     const isCommand = reply.type === "ApplyReply";
-    const memoryRefusal = memory.tryCharge("pending", bytes, allocation.isEssential || isCommand);
+    const memoryRefusal = memory.tryCharge(
+      "pending",
+      excessBytes,
+      allocation.isEssential || isCommand,
+    );
     if (memoryRefusal === null) {
-      if (isCommand) this.#paceCommands(bytes);
-      if (allocation.account === null) memory.release("pending", bytes);
+      if (isCommand) this.#paceCommands(excessBytes);
+      if (allocation.temporaryAccount === null) memory.release("pending", excessBytes);
       return null;
     }
     if (allocation.isReadOnly) return memoryRefusal;
@@ -143,10 +147,12 @@ export class ReplyMemory {
    * commands whose replies have no reservation.
    */
   #paceCommands(excessBytes: number): void {
-    const { budget, driver } = this.#node;
-    const { usage, capacityBytes } = budget.users;
-    if (usage.replies < capacityBytes / 4 || excessBytes < PACED_BYTES_PER_MS) return;
-    if (driver.live.role === "leader") driver.delayApplying(excessBytes / PACED_BYTES_PER_MS);
+    const { memoryBudget, driver } = this.#node;
+    const { usage, capacityBytes } = memoryBudget.users;
+    if (usage.replies < capacityBytes / 4 || excessBytes < EXCESS_BYTES_PER_PAUSE_MS) return;
+    if (driver.live.role === "leader") {
+      driver.delayApplying(excessBytes / EXCESS_BYTES_PER_PAUSE_MS);
+    }
   }
 
   #memoryOf(allocation: Allocation): CallerMemory {
@@ -154,12 +160,15 @@ export class ReplyMemory {
     // never evicted.
     return (
       allocation.memory ??
-      (allocation.account ??= this.#node.access.openAccount(allocation.caller, () => undefined))
+      (allocation.temporaryAccount ??= this.#node.access.openAccount(
+        allocation.caller,
+        () => undefined,
+      ))
     );
   }
 }
 
-function close(account: Account): void {
+function releaseAndClose(account: Account): void {
   account.release("pending", account.usage.pending);
   account.close();
 }
@@ -168,7 +177,7 @@ function bytesOf(reply: ClientReply): number {
   if (reply.type === "TxnReply") return bytesOfResponses(reply.answer?.responses ?? []);
   if (reply.type === "ApplyReply") return reply.answer?.length ?? 0;
   if (reply.type !== "LeaseTimeToLiveReply") return 0;
-  return reply.keys.reduce((sum, key) => sum + RECORD_BYTES / 2 + key.length, 0);
+  return reply.keys.reduce((sum, key) => sum + REPLY_RECORD_OVERHEAD_BYTES / 2 + key.length, 0);
 }
 
 function bytesOfResponses(responses: readonly OperationAnswer[]): number {
@@ -187,5 +196,5 @@ function bytesOfResponses(responses: readonly OperationAnswer[]): number {
 }
 
 function bytesOfRecord({ key, value }: KeyRecord): number {
-  return RECORD_BYTES + key.length + value.length;
+  return REPLY_RECORD_OVERHEAD_BYTES + key.length + value.length;
 }

@@ -48,7 +48,7 @@ export interface RequestContext {
    * in office, and clients compare epochs to detect a restored cluster. The leader's list is needed
    * because its reply may come from an epoch that this node does not know yet.
    */
-  onLineage(update: HistoryUpdate): void;
+  onHistoryUpdate(update: HistoryUpdate): void;
   /**
    * Backpressure: calls `build` once the caller can accept the reply. The front end may instead
    * refuse `request`, and then never calls `build`.
@@ -59,6 +59,9 @@ export interface RequestContext {
    * already has.
    */
   onCancel?(requestId: RequestId, listener: () => void): void;
-  /** Holds back the caller's later requests until the returned function is called, to keep their order. */
-  hold(): () => void;
+  /**
+   * Holds back the caller's later requests until the returned function is called, to keep their
+   * order.
+   */
+  holdLaterRequests(): () => void;
 }

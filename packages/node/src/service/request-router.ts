@@ -17,9 +17,9 @@ import type { ServiceDependencies } from "./member-parts.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
 import { addedBytes } from "./request-traits.ts";
 import type { Gates } from "../faults/gates.ts";
-import type { LabRequests } from "./lab-requests.ts";
+import type { DebugRequests } from "./debug-requests.ts";
 import { LeaseRequests } from "./lease-requests.ts";
-import { conflict, type RecoveryHandler } from "./recovery-handler.ts";
+import { conflictRefusal, type RecoveryHandler } from "./recovery-handler.ts";
 import { QueryRequests } from "./reads/query-requests.ts";
 import { ReadPacer } from "./reads/read-pacer.ts";
 import { ReadRequests } from "./reads/read-requests.ts";
@@ -38,7 +38,7 @@ interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
   readonly forwarder: Forwarder;
   readonly backups: BackupRequests;
-  readonly lab: LabRequests;
+  readonly debugRequests: DebugRequests;
   readonly recovery: RecoveryHandler;
 }
 
@@ -56,11 +56,11 @@ export class RequestRouter {
   readonly #node: Dependencies;
   readonly #reads: ReadRequests;
   readonly #queries: QueryRequests;
-  readonly #pacer: ReadPacer;
+  readonly #readPacer: ReadPacer;
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
   readonly #quota: StoreQuota;
-  readonly #access: AccessRequests;
+  readonly #accessRequests: AccessRequests;
   /**
    * Delays writes while too many bytes are in flight, or while the log grows too much during a
    * snapshot.
@@ -80,8 +80,8 @@ export class RequestRouter {
     MoveLeader: (request, done) => moveLeader(this.#node, request, done),
     ChangeMembers: (request, done) => changeMembers(this.#node, request, done),
     FinishUpgrade: (request, done) => finishUpgrade(this.#node, request, done),
-    Found: (_request, done) => done(this.#alreadyInitialized()),
-    Upload: (_request, done) => done(this.#alreadyInitialized()),
+    Found: (_request, done) => done(this.#alreadyInitializedRefusal()),
+    Upload: (_request, done) => done(this.#alreadyInitializedRefusal()),
     Join: (request, reply) => void this.#node.joins.join(request).then(reply),
     Recover: (request, done, { caller }) => done(this.#node.recovery.handle(request, caller)),
     // A node serves ReadCopy only while it is sealed, which means that `quorate recover` has
@@ -92,9 +92,9 @@ export class RequestRouter {
     SetFaults: (request, done) => setFaults(this.#node, request, done),
     Range: (request, done, context) => this.#read(request, done, context),
     History: (request, done, context) =>
-      this.#reads.readHistory(request, done, this.#whenReadable(request, done, context)),
+      this.#reads.readHistory(request, done, this.#createReadScheduler(request, done, context)),
     RevisionAt: (request, done, context) =>
-      this.#reads.readHistory(request, done, this.#whenReadable(request, done, context)),
+      this.#reads.readHistory(request, done, this.#createReadScheduler(request, done, context)),
     Txn: (request, done, context) => this.#write(request, done, context),
     Apply: (request, done, context) => this.#write(request, done, context),
     Query: (request, done, context) => this.#queries.query(request, done, context),
@@ -104,38 +104,38 @@ export class RequestRouter {
     LeaseKeepAlive: (request, done, { caller }) =>
       this.#leases.keepAlive(request, done, caller.principal),
     LeaseTimeToLive: (request, done, context) =>
-      this.#leases.timeToLive(request, done, this.#whenReadable(request, done, context)),
+      this.#leases.timeToLive(request, done, this.#createReadScheduler(request, done, context)),
     Leases: (request, done, context) =>
-      this.#leases.list(request, done, this.#whenReadable(request, done, context)),
-    ExpireTimer: (request, done) => done(this.#node.lab.expireTimer(request)),
-    AimFault: (request, done) => done(this.#node.lab.aimFault(request)),
-    ReadLog: (request, done) => done(this.#node.lab.readLog(request)),
-    ReadTrace: (request, done) => done(this.#node.lab.readTrace(request)),
-    Measure: (request, done) => this.#node.lab.measure(request, done),
+      this.#leases.list(request, done, this.#createReadScheduler(request, done, context)),
+    ExpireTimer: (request, done) => done(this.#node.debugRequests.expireTimer(request)),
+    AimFault: (request, done) => done(this.#node.debugRequests.aimFault(request)),
+    ReadLog: (request, done) => done(this.#node.debugRequests.readLog(request)),
+    ReadTrace: (request, done) => done(this.#node.debugRequests.readTrace(request)),
+    Measure: (request, done) => this.#node.debugRequests.measure(request, done),
     OpenBackup: (request, done, context) => {
       const open = (): void => done(this.#node.backups.open(request, context));
       if (request.isStale) open();
-      else this.#reads.whenUpToDate(done, open, this.#whenReadable(request, done, context));
+      else this.#reads.whenUpToDate(done, open, this.#createReadScheduler(request, done, context));
     },
     ReadBackup: (request, done, context) => {
       const read = (): void => this.#node.backups.read(request, context, done);
-      this.#whenReadable(request, done, context)(read);
+      this.#createReadScheduler(request, done, context)(read);
     },
     CloseBackup: (request, done, context) => done(this.#node.backups.close(request, context)),
     ReadEntries: (request, done, context) => {
       const { backups } = this.#node;
-      const whenReadable = this.#whenReadable(request, done, context);
+      const scheduleRead = this.#createReadScheduler(request, done, context);
       const read = (): void => done(backups.entries(request));
-      whenReadable(() => {
+      scheduleRead(() => {
         if (backups.hasBacklog(request)) read();
-        else this.#reads.whenUpToDate(done, read, whenReadable);
+        else this.#reads.whenUpToDate(done, read, scheduleRead);
       });
     },
-    ChangeAccess: (request, done, context) => this.#access.change(request, done, context),
+    ChangeAccess: (request, done, context) => this.#accessRequests.change(request, done, context),
     ReadAccess: (request, done, context) => {
       const { caller } = context;
-      const read = (): void => done(this.#access.read(request, caller));
-      this.#reads.whenUpToDate(done, read, this.#whenReadable(request, done, context));
+      const read = (): void => done(this.#accessRequests.read(request, caller));
+      this.#reads.whenUpToDate(done, read, this.#createReadScheduler(request, done, context));
     },
     Status: ({ requestId, member = this.#node.identity.nodeId }, done, context) => {
       const node = this.#node;
@@ -161,10 +161,10 @@ export class RequestRouter {
     this.#workWindow = new WorkWindow(node);
     this.#reads = new ReadRequests(node);
     this.#queries = new QueryRequests(node, this.#reads);
-    this.#pacer = new ReadPacer(store, clock);
+    this.#readPacer = new ReadPacer(store, clock);
     this.#writes = new WriteRequests(node);
     this.#leases = new LeaseRequests(node, this.#reads);
-    this.#access = new AccessRequests(node, this.#writes);
+    this.#accessRequests = new AccessRequests(node, this.#writes);
   }
 
   /** False if the request is for the leader, and this node will redirect or forward it. */
@@ -187,13 +187,13 @@ export class RequestRouter {
   }
 
   /** Call after entries were applied to the store. */
-  applied(): void {
+  onApplied(): void {
     this.#reads.onApplied();
     this.#queries.onApplied();
   }
 
   /** Call after each step of the driver. */
-  stepped(commitIndex: number): void {
+  onStep(commitIndex: number): void {
     this.#leases.earlyRenewals.onStep(commitIndex);
   }
 
@@ -220,13 +220,13 @@ export class RequestRouter {
     reply: Reply,
     context: RequestContext,
   ): void {
-    const gatedReply: Reply = (outgoing) => gates.meet("to", null, outgoing, reply);
-    gates.meet("from", null, request, (passed) => this.#route(passed, gatedReply, context));
+    const gatedReply: Reply = (outgoing) => gates.intercept("to", null, outgoing, reply);
+    gates.intercept("from", null, request, (passed) => this.#route(passed, gatedReply, context));
   }
 
   #route(request: UnaryRequest, reply: Reply, context: RequestContext): void {
     const { requestId, type } = request;
-    const refusal = this.#checkState(type);
+    const refusal = this.#refusalIfRemovedOrStopping(type);
     const leaderId = context.allowsForwarding ? this.#leaderToForwardTo(type) : null;
     if (refusal !== null) {
       reply(errorReply(this.#node, requestId, refusal));
@@ -254,18 +254,18 @@ export class RequestRouter {
     handler(request, this.#createDone(request.requestId, reply), context);
   }
 
-  #alreadyInitialized(): Refusal {
-    return conflict(`${this.#node.identity.nodeId} already has a data directory`);
+  #alreadyInitializedRefusal(): Refusal {
+    return conflictRefusal(`${this.#node.identity.nodeId} already has a data directory`);
   }
 
   #checkDiskSpace(request: WriteRequest): Refusal | null {
     const { driver, disk } = this.#node;
     const bytes = driver.live.role === "leader" ? addedBytes(request) : 0;
-    return bytes === 0 ? null : disk.refuseGrowth(bytes);
+    return bytes === 0 ? null : disk.reserveSpaceOrRefuse(bytes);
   }
 
   /** Rejects requests that a removed or stopping node must not serve. */
-  #checkState(type: UnaryRequest["type"]): Refusal | null {
+  #refusalIfRemovedOrStopping(type: UnaryRequest["type"]): Refusal | null {
     const { handshakes, driver } = this.#node;
     if (!this.#stopping && !handshakes.isRetired) return null;
     const { answeredBy } = CLIENT_REQUESTS[type];
@@ -279,19 +279,19 @@ export class RequestRouter {
       if ("type" in result) this.#node.telemetry.noteRead();
       done(result);
     };
-    this.#reads.read(request, countAndReply, this.#whenReadable(request, done, context));
+    this.#reads.read(request, countAndReply, this.#createReadScheduler(request, done, context));
   }
 
   /**
    * Returns a function that delays a read until backpressure allows it. The read is then authorized
    * again, because permissions may have changed during the wait.
    */
-  #whenReadable(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
+  #createReadScheduler(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
     const { caller } = context;
-    return (build) =>
-      this.#pacer.whenReadable(request, context, () => {
-        const refusal = this.#node.access.policy.judge(request, caller);
-        if (refusal === null) build();
+    return (buildReply) =>
+      this.#readPacer.whenReadable(request, context, () => {
+        const refusal = this.#node.access.policy.authorize(request, caller);
+        if (refusal === null) buildReply();
         else done(refusal);
       });
   }
@@ -300,7 +300,7 @@ export class RequestRouter {
     const { caller } = context;
     // A transaction that is too long will be refused, so estimating, copying and queueing it would
     // be wasted.
-    const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
+    const isTooLong = request.type === "Txn" && this.#writes.tooManyOpsRefusal(request) !== null;
     const work = isTooLong ? null : this.#workWindow.estimateWork(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
     else if (this.#writeWindow.tryAdmit(request, caller)) {
@@ -328,7 +328,7 @@ export class RequestRouter {
     caller: Caller,
   ): void {
     const propose = (admitted: WriteRequest, trackedReply: Reply): void => {
-      const refusal = this.#checkState(admitted.type);
+      const refusal = this.#refusalIfRemovedOrStopping(admitted.type);
       if (refusal === null) this.#propose(admitted, trackedReply, context, caller);
       else trackedReply(errorReply(this.#node, admitted.requestId, refusal));
     };
@@ -346,7 +346,7 @@ export class RequestRouter {
     { principal }: Caller,
   ): void {
     const refusal =
-      this.#node.disk.refuseWrites() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
+      this.#node.disk.writeRefusal() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
     if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(errorReply(this.#node, request.requestId, refusal));
   }

@@ -9,19 +9,19 @@ import { copyRange, isOneKey } from "../kv/mvcc/key-range.ts";
 import { countSteps } from "../kv/transaction/transaction-check.ts";
 import { writesIn } from "../kv/transaction/transaction-size.ts";
 import type { WorkEstimate } from "../kv/work-estimate.ts";
-import { changesText, membersChangeText } from "./access/audit-text.ts";
+import { accessChangeListText, membersChangeText } from "./access/audit-text.ts";
 
 /**
  * The memory of a decoded request, its callbacks and its place in a queue. The overheads in this
  * file were measured.
  */
-const REQUEST_BYTES = 1024;
+const REQUEST_OVERHEAD_BYTES = 1024;
 /** The memory of a pending read, including the timer that it needs while it waits for a revision. */
-const READ_BYTES = 1792;
+const READ_OVERHEAD_BYTES = 1792;
 /** The memory of one decoded compare or operation of a transaction. */
-const STEP_BYTES = 512;
+const TXN_STEP_OVERHEAD_BYTES = 512;
 /** The size of a lease on disk. */
-const LEASE_BYTES = 32;
+const LEASE_DISK_BYTES = 32;
 /** The memory of one lease id in a reply, where it is a string in an array. */
 const LEASE_ID_BYTES = 64;
 /**
@@ -43,7 +43,7 @@ interface Traits<Request, Copy = Request> {
    * only for request types whose permission is `keys`. If it is null for such a type, only root may
    * send the request.
    */
-  readonly action: ((request: Request) => Action) | null;
+  readonly actionToAuthorize: ((request: Request) => Action) | null;
   /** Whether the request contains a password, and so must never be sent without TLS. */
   readonly carriesPassword: Condition<Request>;
   /**
@@ -73,7 +73,7 @@ interface Traits<Request, Copy = Request> {
    * When to reserve memory for the reply before the request is served. That is needed if the reply
    * may be large, and building it cannot be postponed until the client is ready to read it.
    */
-  readonly reservesReply: "never" | "ifForwarded" | "always";
+  readonly reservesReplyMemory: "never" | "ifForwarded" | "always";
 
   /**
    * Whether the request changes nothing. If its reply cannot be sent, the client is then told that
@@ -98,59 +98,65 @@ interface Traits<Request, Copy = Request> {
   /** Whether the request may grow the store, and so is refused once the store has reached its quota. */
   readonly growsStore: Condition<Request>;
   /** Estimates the CPU cost of applying the request. Null if applying it is always cheap. */
-  readonly work: ((request: Request, estimate: WorkEstimate, store: Store) => number) | null;
+  readonly estimateApplyWork:
+    | ((request: Request, estimate: WorkEstimate, store: Store) => number)
+    | null;
 }
 
 type SharedTraits = Traits<unknown, never>;
 
 /** The default traits: a small request that may change state, and has a small reply. */
 const DEFAULT_TRAITS: SharedTraits = {
-  action: null,
+  actionToAuthorize: null,
   carriesPassword: false,
   audit: "ifAdministrative",
   auditDetail: () => null,
   isEssential: false,
-  pendingBytes: () => REQUEST_BYTES,
+  pendingBytes: () => REQUEST_OVERHEAD_BYTES,
   withCopiedKeys: null,
   replyBytes: () => 0,
-  reservesReply: "never",
+  reservesReplyMemory: "never",
   isReadOnly: false,
   isScan: false,
   isReplySlowToBuild: false,
   usesLeadersStore: false,
   addedBytes: () => 0,
   growsStore: false,
-  work: null,
+  estimateApplyWork: null,
 };
 const READ: SharedTraits = { ...DEFAULT_TRAITS, isReadOnly: true };
 const LARGE_READ: SharedTraits = { ...READ, replyBytes: () => ASSUMED_REPLY_BYTES };
-const LEASE_READ: SharedTraits = { ...READ, usesLeadersStore: true, reservesReply: "ifForwarded" };
+const LEASE_READ: SharedTraits = {
+  ...READ,
+  usesLeadersStore: true,
+  reservesReplyMemory: "ifForwarded",
+};
 const WRITE: SharedTraits = { ...DEFAULT_TRAITS, usesLeadersStore: true };
 
 const pendingBytesWithFrame = (_request: unknown, bodyBytes: number): number =>
-  REQUEST_BYTES + bodyBytes;
+  REQUEST_OVERHEAD_BYTES + bodyBytes;
 
 const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<Request> } = {
   Get: {
     ...READ,
-    action: ({ key }) => ({ kind: "get", key }),
-    pendingBytes: ({ key }) => READ_BYTES + key.length,
+    actionToAuthorize: ({ key }) => ({ kind: "get", key }),
+    pendingBytes: ({ key }) => READ_OVERHEAD_BYTES + key.length,
     withCopiedKeys: (request) => ({ ...request, key: new Uint8Array(request.key) }),
     replyBytes: ({ key }, store) => store.replySize().ofKey(key),
   },
   Range: {
     ...READ,
-    action: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
-    pendingBytes: ({ key, rangeEnd }) => READ_BYTES + key.length + rangeEnd.length,
+    actionToAuthorize: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
+    pendingBytes: ({ key, rangeEnd }) => READ_OVERHEAD_BYTES + key.length + rangeEnd.length,
     withCopiedKeys: (request) => ({ ...request, ...copyRange(request) }),
     replyBytes: (request, store) => store.replySize().ofRange(request),
     isScan: (request) => !isOneKey(request) || request.revision > 0,
   },
   History: {
     ...LARGE_READ,
-    action: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
+    actionToAuthorize: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
     pendingBytes: ({ key, rangeEnd, cursor }) =>
-      READ_BYTES + key.length + rangeEnd.length + (cursor?.key?.length ?? 0),
+      READ_OVERHEAD_BYTES + key.length + rangeEnd.length + (cursor?.key?.length ?? 0),
     withCopiedKeys: (request) => {
       const { cursor } = request;
       const copy = { ...request, ...copyRange(request) };
@@ -160,35 +166,36 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     isScan: true,
   },
   RevisionAt: READ,
-  Watch: { ...READ, action: ({ key, rangeEnd }) => ({ kind: "watch", key, rangeEnd }) },
+  Watch: { ...READ, actionToAuthorize: ({ key, rangeEnd }) => ({ kind: "watch", key, rangeEnd }) },
 
   Put: {
     ...WRITE,
-    action: ({ key, value, ifRevision }) => ({ kind: "put", key, value, ifRevision }),
+    actionToAuthorize: ({ key, value, ifRevision }) => ({ kind: "put", key, value, ifRevision }),
     pendingBytes: pendingBytesWithFrame,
     addedBytes: ({ key, value }) => key.length + value.length,
     growsStore: true,
   },
   Delete: {
     ...WRITE,
-    action: ({ key, ifRevision }) => ({ kind: "delete", key, ifRevision }),
+    actionToAuthorize: ({ key, ifRevision }) => ({ kind: "delete", key, ifRevision }),
     isEssential: true,
     pendingBytes: pendingBytesWithFrame,
   },
   Txn: {
     ...WRITE,
-    action: ({ transaction }) => ({ kind: "txn", transaction }),
+    actionToAuthorize: ({ transaction }) => ({ kind: "txn", transaction }),
     isEssential: ({ transaction }) => {
       const { puts, deletes } = writesIn(transaction);
       return puts === 0 && deletes > 0;
     },
     pendingBytes: ({ transaction }, bodyBytes) =>
-      REQUEST_BYTES + bodyBytes + STEP_BYTES * countSteps(transaction),
+      REQUEST_OVERHEAD_BYTES + bodyBytes + TXN_STEP_OVERHEAD_BYTES * countSteps(transaction),
     replyBytes: ({ transaction }, store) => store.replySize().ofTransaction(transaction),
-    reservesReply: "always",
+    reservesReplyMemory: "always",
     addedBytes: ({ transaction }) => writesIn(transaction).putBytes,
     growsStore: ({ transaction }) => writesIn(transaction).puts > 0,
-    work: ({ transaction, session }, estimate) => estimate.ofTransaction(transaction, session),
+    estimateApplyWork: ({ transaction, session }, estimate) =>
+      estimate.ofTransaction(transaction, session),
   },
   Compact: {
     ...WRITE,
@@ -199,33 +206,33 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     ...DEFAULT_TRAITS,
     pendingBytes: pendingBytesWithFrame,
     replyBytes: (_request, store) => store.applicationCost.replyBytes,
-    work: (_request, _estimate, store) => store.applicationCost.commandWork,
-    reservesReply: "always",
+    estimateApplyWork: (_request, _estimate, store) => store.applicationCost.commandWork,
+    reservesReplyMemory: "always",
     addedBytes: ({ command }) => command.length,
   },
   Query: {
     ...LARGE_READ,
-    pendingBytes: ({ query, waitMs }) => (waitMs > 0 ? 2 : 1) * READ_BYTES + query.length,
+    pendingBytes: ({ query, waitMs }) => (waitMs > 0 ? 2 : 1) * READ_OVERHEAD_BYTES + query.length,
     withCopiedKeys: (request) => ({ ...request, query: new Uint8Array(request.query) }),
     isScan: true,
   },
 
-  LeaseGrant: { ...WRITE, addedBytes: () => LEASE_BYTES, growsStore: true },
+  LeaseGrant: { ...WRITE, addedBytes: () => LEASE_DISK_BYTES, growsStore: true },
   LeaseRevoke: {
     ...WRITE,
-    action: ({ leaseId }) => ({ kind: "leaseRevoke", leaseId }),
+    actionToAuthorize: ({ leaseId }) => ({ kind: "leaseRevoke", leaseId }),
     isEssential: true,
-    work: ({ leaseId }, estimate) => estimate.ofRevocation(leaseId),
+    estimateApplyWork: ({ leaseId }, estimate) => estimate.ofRevocation(leaseId),
   },
   LeaseKeepAlive: {
     ...WRITE,
-    action: ({ leaseId }) => ({ kind: "leaseKeepAlive", leaseIds: [leaseId] }),
+    actionToAuthorize: ({ leaseId }) => ({ kind: "leaseKeepAlive", leaseIds: [leaseId] }),
     isEssential: true,
   },
   LeaseTimeToLive: {
     ...LEASE_READ,
-    action: ({ leaseId, keys }) => ({ kind: "leaseTimeToLive", leaseId, keys }),
-    pendingBytes: ({ keysAfter }) => REQUEST_BYTES + (keysAfter?.length ?? 0),
+    actionToAuthorize: ({ leaseId, keys }) => ({ kind: "leaseTimeToLive", leaseId, keys }),
+    pendingBytes: ({ keysAfter }) => REQUEST_OVERHEAD_BYTES + (keysAfter?.length ?? 0),
     withCopiedKeys: (request) =>
       request.keysAfter === undefined
         ? request
@@ -235,7 +242,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   },
   Leases: {
     ...LEASE_READ,
-    action: () => ({ kind: "leases" }),
+    actionToAuthorize: () => ({ kind: "leases" }),
     replyBytes: (_request, store) => store.leaseCount * LEASE_ID_BYTES,
     isScan: true,
   },
@@ -257,7 +264,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     ...DEFAULT_TRAITS,
     carriesPassword: ({ changes }) =>
       changes.some((change) => "password" in change && change.password !== null),
-    auditDetail: ({ changes }) => changesText(changes),
+    auditDetail: ({ changes }) => accessChangeListText(changes),
     pendingBytes: pendingBytesWithFrame,
   },
 
@@ -302,9 +309,9 @@ export function traitsOf(type: ClientRequest["type"]): Traits<ClientRequest> {
 }
 
 export function actionOf(request: ClientRequest): Action | undefined {
-  if (request.type === "Put") return TRAITS.Put.action?.(request);
-  if (request.type === "Get") return TRAITS.Get.action?.(request);
-  return traitsOf(request.type).action?.(request);
+  if (request.type === "Put") return TRAITS.Put.actionToAuthorize?.(request);
+  if (request.type === "Get") return TRAITS.Get.actionToAuthorize?.(request);
+  return traitsOf(request.type).actionToAuthorize?.(request);
 }
 
 export function pendingBytes(request: ClientRequest, bodyBytes = 0): number {

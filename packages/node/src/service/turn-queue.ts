@@ -1,6 +1,6 @@
 import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../ports/clock.ts";
-import { TURN_WORK } from "../ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../ports/work.ts";
 
 /**
  * The maximum number of jobs per event loop iteration. The work budget alone is not enough, because
@@ -28,7 +28,7 @@ export class TurnQueue {
    * again.
    */
   hasBudget(hasWaited = false): boolean {
-    return this.#work < (hasWaited ? 2 * TURN_WORK : TURN_WORK);
+    return this.#work < (hasWaited ? 2 * WORK_BUDGET_PER_TURN : WORK_BUDGET_PER_TURN);
   }
 
   charge(work: number): void {

@@ -12,14 +12,14 @@ import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
 import { checkDirectory } from "./directory/check-directory.ts";
 import type { DirectoryListener } from "./contracts/directory-listener.ts";
 import { DirectoryGuard } from "./failures/directory-guard.ts";
-import { DirectoryLock, lockedError, readLock } from "./directory/directory-lock.ts";
-import { findSnapshots } from "./snapshot/find-snapshots.ts";
+import { DirectoryLock, explainLockedDirectory, readLock } from "./directory/directory-lock.ts";
+import { findAndPruneSnapshots } from "./snapshot/find-snapshots.ts";
 import { SnapshotPrefetcher } from "./snapshot/snapshot-prefetcher.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
 import { SqliteStorage } from "./sqlite-storage.ts";
 import type { OpenedDirectory } from "./sqlite-storage.ts";
 import { fromErrorRecord, StorageError } from "./failures/storage-error.ts";
-import { channelMemory } from "./thread/thread-channel.ts";
+import { allocateChannelMemory } from "./thread/thread-channel.ts";
 import type {
   ExpectedIdentity,
   StorageReport,
@@ -65,8 +65,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
       // The database is locked. A process that has the directory open also listens on the
       // directory's lock socket. If nobody listens there, two concurrent opens may have blocked
       // each other with SQLite read locks, so that both failed. Retry in that case.
-      const isLast = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
-      if (isLast) throw await lockedError(directory);
+      const shouldGiveUp = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
+      if (shouldGiveUp) throw await explainLockedDirectory(directory);
       await sleep(randomInt(LOCK_RETRY_MAX_MS));
     }
   }
@@ -91,7 +91,7 @@ export async function readOwner(directory: string): Promise<NodeId> {
 
 async function openOnce(directory: string, options: OpenStorageOptions): Promise<SqliteStorage> {
   const guard = new DirectoryGuard(directory);
-  const memory = channelMemory();
+  const memory = allocateChannelMemory();
   const worker = startThread(memory, {
     databasePath: join(directory, DATABASE_FILE),
     expect: options.expect ?? {},
@@ -130,27 +130,27 @@ async function readDirectory(
   const folder = join(guard.directory, SNAPSHOTS_FOLDER);
   // A large snapshot is slow to read, so start on it before the database confirms that it is the
   // current one.
-  const snapshot = new SnapshotPrefetcher(folder, listener);
+  const prefetcher = new SnapshotPrefetcher(folder, listener);
   const reading = readDatabase(
     worker,
-    (point) => void snapshot.open(point),
+    (point) => void prefetcher.open(point),
     (bytes) => listener.onLogRead(bytes),
   );
   const databaseContents = await reading.catch(async (error: unknown) => {
-    await snapshot.close();
+    await prefetcher.close();
     throw error;
   });
   const point = databaseContents.recovered.snapshot;
-  const current = await snapshot.open(point);
+  const currentSnapshot = await prefetcher.open(point);
   try {
     // Verify that the path still leads to the same directory: reading can take minutes, and the
     // next step deletes the snapshots that the log does not refer to.
     guard.check();
   } catch (error) {
-    await snapshot.close();
+    await prefetcher.close();
     throw error;
   }
-  const snapshots = await findSnapshots(folder, point, current);
+  const snapshots = await findAndPruneSnapshots(folder, point, currentSnapshot);
   return { ...databaseContents, guard, snapshotsFolder: folder, snapshots };
 }
 

@@ -28,20 +28,23 @@ import { damaged, fromSystemError } from "./failures/storage-error.ts";
 import { removeWaitingRecord } from "./directory/blank-directory.ts";
 import { isBootstrapped } from "./directory/check-directory.ts";
 import { DirectoryGuard } from "./failures/directory-guard.ts";
-import { lockedError, readLock } from "./directory/directory-lock.ts";
+import { explainLockedDirectory, readLock } from "./directory/directory-lock.ts";
 
 type SealState = "sealing" | "sealed" | "unsealing" | "recovered";
 
-const UNFINISHED: readonly SealState[] = ["sealing", "sealed", "unsealing"];
+const UNFINISHED_STATES: readonly SealState[] = ["sealing", "sealed", "unsealing"];
 /** A backup file made from the member's old data during a recovery. */
-const COPY_FILE = "copy.backup";
+const BACKUP_COPY_FILE = "copy.backup";
 
 /**
  * Reads the seal of an unfinished recovery in `directory`. Returns null if there is none. Changes
  * nothing.
  */
 export function readSeal(directory: string): Seal | null {
-  return UNFINISHED.reduce<Seal | null>((seal, state) => seal ?? read(directory, state), null);
+  return UNFINISHED_STATES.reduce<Seal | null>(
+    (seal, state) => seal ?? readSealFile(directory, state),
+    null,
+  );
 }
 
 /**
@@ -49,7 +52,9 @@ export function readSeal(directory: string): Seal | null {
  * nothing.
  */
 export function isMovingData(directory: string): boolean {
-  return read(directory, "sealing") !== null || read(directory, "unsealing") !== null;
+  return (
+    readSealFile(directory, "sealing") !== null || readSealFile(directory, "unsealing") !== null
+  );
 }
 
 /**
@@ -64,17 +69,17 @@ export function sealStoreOf(
     seal: (seal) => {
       guard.check();
       try {
-        write(directory, "sealing", seal);
+        writeSealFile(directory, "sealing", seal);
       } catch (error) {
         // Sealing failed and the member keeps running. Remove the file, so that a later start does
         // not find a seal for a log that has grown since.
-        fs.rmSync(pathOf(directory, "sealing"), { force: true });
+        fs.rmSync(sealFilePath(directory, "sealing"), { force: true });
         throw error;
       }
     },
     recoveredBy: (): RecoveryPlan | null => {
       try {
-        return read(directory, "recovered")?.plan ?? null;
+        return readSealFile(directory, "recovered")?.plan ?? null;
       } catch {
         // An unreadable file is harmless. The plan is read only so that `quorate recover`, when run
         // again, can report that the recovery has already succeeded.
@@ -91,13 +96,13 @@ export function sealStoreOf(
 export class SealedDirectory implements SealedData {
   readonly #directory: string;
   readonly #guard: DirectoryGuard;
-  readonly #folder: string;
+  readonly #oldDataFolder: string;
   #seal: Seal;
 
   private constructor(directory: string, seal: Seal) {
     this.#directory = directory;
     this.#guard = new DirectoryGuard(directory);
-    this.#folder = oldDataFolder(directory, seal);
+    this.#oldDataFolder = oldDataFolder(directory, seal);
     this.#seal = seal;
   }
 
@@ -108,14 +113,14 @@ export class SealedDirectory implements SealedData {
    */
   static async open(directory: string): Promise<SealedDirectory | null> {
     if (readSeal(directory) === null) return null;
-    if ((await readLock(directory)).kind !== "free") throw await lockedError(directory);
+    if ((await readLock(directory)).kind !== "free") throw await explainLockedDirectory(directory);
     try {
       finishSealing(directory);
       finishUnsealing(directory);
-      const seal = read(directory, "sealed");
+      const seal = readSealFile(directory, "sealed");
       if (seal === null) return null;
       if (!isBootstrapped(directory)) return new SealedDirectory(directory, seal);
-      advance(directory, "sealed", "recovered");
+      advanceSealState(directory, "sealed", "recovered");
       return null;
     } catch (error) {
       throw fromSystemError(directory, "moving its data for a recovery", error);
@@ -128,14 +133,14 @@ export class SealedDirectory implements SealedData {
 
   reseal(seal: Seal): void {
     this.#guard.check();
-    write(this.#directory, "sealed", seal);
+    writeSealFile(this.#directory, "sealed", seal);
     this.#seal = seal;
   }
 
   unseal(): void {
     this.#guard.check();
     try {
-      advance(this.#directory, "sealed", "unsealing");
+      advanceSealState(this.#directory, "sealed", "unsealing");
     } catch (error) {
       throw fromSystemError(this.#directory, "unsealing it", error);
     }
@@ -147,18 +152,25 @@ export class SealedDirectory implements SealedData {
     // No handler is needed: `openStorage` throws its own failures, and nothing is written
     // afterwards.
     const onFailure = (): void => undefined;
-    const storage = await openStorage({ directory: this.#folder, expect, listener, onFailure });
+    const storage = await openStorage({
+      directory: this.#oldDataFolder,
+      expect,
+      listener,
+      onFailure,
+    });
     await storage.close();
     return storage.recovered;
   }
 
   async *readSnapshot(point: SnapshotPoint): AsyncIterable<Uint8Array> {
     const name = snapshotFileName(point.lastIncludedIndex, point.lastIncludedTerm);
-    yield* fs.createReadStream(join(this.#folder, SNAPSHOTS_FOLDER, name), { start: HEADER_BYTES });
+    yield* fs.createReadStream(join(this.#oldDataFolder, SNAPSHOTS_FOLDER, name), {
+      start: HEADER_BYTES,
+    });
   }
 
   snapshotTimeMs(): number {
-    const folder = join(this.#folder, SNAPSHOTS_FOLDER);
+    const folder = join(this.#oldDataFolder, SNAPSHOTS_FOLDER);
     const fileNames = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
     // Ignore partly received snapshots, which are newer than anything that this node has applied.
     const snapshotNames = fileNames.filter((name) => name.endsWith(".snap"));
@@ -168,14 +180,17 @@ export class SealedDirectory implements SealedData {
   }
 
   copyBytes(): number | null {
-    return fs.statSync(join(this.#folder, COPY_FILE), { throwIfNoEntry: false })?.size ?? null;
+    return (
+      fs.statSync(join(this.#oldDataFolder, BACKUP_COPY_FILE), { throwIfNoEntry: false })?.size ??
+      null
+    );
   }
 
   async writeCopy(source: BackupSource, onProgress: (bytes: number) => void): Promise<void> {
     this.#guard.check();
-    removeCopies(this.#folder);
+    removeBackupCopies(this.#oldDataFolder);
     let verifiedBytes = 0;
-    await writeBackupFile(join(this.#folder, COPY_FILE), source, {
+    await writeBackupFile(join(this.#oldDataFolder, BACKUP_COPY_FILE), source, {
       onProgress: (bytes) => {
         onProgress(bytes - verifiedBytes);
         verifiedBytes = bytes;
@@ -184,23 +199,23 @@ export class SealedDirectory implements SealedData {
   }
 
   async readCopy(offset: number, maxBytes: number): Promise<Uint8Array> {
-    await using handle = await open(join(this.#folder, COPY_FILE), "r");
+    await using handle = await open(join(this.#oldDataFolder, BACKUP_COPY_FILE), "r");
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(maxBytes), 0, maxBytes, offset);
     return buffer.subarray(0, bytesRead);
   }
 }
 
 function finishSealing(directory: string): void {
-  const seal = read(directory, "sealing");
+  const seal = readSealFile(directory, "sealing");
   if (seal === null) return;
   const oldDataPath = oldDataFolder(directory, seal);
   makeDurableFolder(oldDataPath);
   moveMemberFiles(directory, oldDataPath);
-  advance(directory, "sealing", "sealed");
+  advanceSealState(directory, "sealing", "sealed");
 }
 
 function finishUnsealing(directory: string): void {
-  const seal = read(directory, "unsealing");
+  const seal = readSealFile(directory, "unsealing");
   if (seal === null) return;
   const oldDataPath = oldDataFolder(directory, seal);
   removeWaitingRecord(directory);
@@ -208,7 +223,7 @@ function finishUnsealing(directory: string): void {
   // This also deletes the backup copy, which will be outdated once the log grows again.
   fs.rmSync(oldDataPath, { recursive: true, force: true });
   syncFolder(join(directory, RECOVERY_FOLDER));
-  fs.rmSync(pathOf(directory, "unsealing"));
+  fs.rmSync(sealFilePath(directory, "unsealing"));
   syncFolder(join(directory, RECOVERY_FOLDER));
 }
 
@@ -223,9 +238,9 @@ function moveMemberFiles(from: string, to: string): void {
 }
 
 /** Deletes the backup copy of the old data, including partial files that a crash has left. */
-function removeCopies(folder: string): void {
+function removeBackupCopies(folder: string): void {
   for (const name of fs.readdirSync(folder)) {
-    if (name.startsWith(COPY_FILE)) fs.rmSync(join(folder, name), { force: true });
+    if (name.startsWith(BACKUP_COPY_FILE)) fs.rmSync(join(folder, name), { force: true });
   }
 }
 
@@ -234,17 +249,17 @@ export function oldDataFolder(directory: string, { folder }: Seal): string {
   return join(directory, RECOVERY_FOLDER, folder);
 }
 
-function pathOf(directory: string, state: SealState): string {
+function sealFilePath(directory: string, state: SealState): string {
   return join(directory, RECOVERY_FOLDER, `${state}.json`);
 }
 
-function advance(directory: string, from: SealState, to: SealState): void {
-  fs.renameSync(pathOf(directory, from), pathOf(directory, to));
+function advanceSealState(directory: string, from: SealState, to: SealState): void {
+  fs.renameSync(sealFilePath(directory, from), sealFilePath(directory, to));
   syncFolder(join(directory, RECOVERY_FOLDER));
 }
 
-function write(directory: string, state: SealState, seal: Seal): void {
-  const path = pathOf(directory, state);
+function writeSealFile(directory: string, state: SealState, seal: Seal): void {
+  const path = sealFilePath(directory, state);
   const text = JSON.stringify({ seal, checksum: rowChecksum(JSON.stringify(seal)) }, null, 2);
   try {
     makeDurableFolder(join(directory, RECOVERY_FOLDER));
@@ -256,8 +271,8 @@ function write(directory: string, state: SealState, seal: Seal): void {
   }
 }
 
-function read(directory: string, state: SealState): Seal | null {
-  const path = pathOf(directory, state);
+function readSealFile(directory: string, state: SealState): Seal | null {
+  const path = sealFilePath(directory, state);
   if (!fs.existsSync(path)) return null;
   try {
     const stored = JSON.parse(fs.readFileSync(path, "utf8")) as { seal?: Seal; checksum?: number };

@@ -5,7 +5,7 @@ import type { NodeId } from "@quorate/wire";
 import type { Storage } from "../ports/storage.ts";
 import { assert } from "../raft/index.ts";
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
-import { BatchOrder } from "./log/batch-order.ts";
+import { BatchValidator } from "./log/batch-validator.ts";
 import { coveredError, type DirectoryGuard } from "./failures/directory-guard.ts";
 import type { DirectoryLock } from "./directory/directory-lock.ts";
 import { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
@@ -59,16 +59,16 @@ export class SqliteStorage implements Storage {
    */
   readonly guard: DirectoryGuard;
   readonly volume: Volume;
-  readonly #disk: SnapshotDisk;
-  readonly #monitor: SnapshotMonitor;
+  readonly #snapshotDisk: SnapshotDisk;
+  readonly #snapshotMonitor: SnapshotMonitor;
   readonly #peers: Map<NodeId, PeerIdentity>;
   readonly #addresses: Map<NodeId, string>;
   readonly #worker: Worker;
   readonly #requests: RequestSender;
   readonly #lock: DirectoryLock;
   readonly #onFailure: (error: Error) => void;
-  readonly #batchValidator: BatchOrder;
-  readonly #pending: PendingWrite[] = [];
+  readonly #batchValidator: BatchValidator;
+  readonly #pendingWrites: PendingWrite[] = [];
   #lastTicket = 0;
   #requiredLevel: number;
   #sizeBytes: number;
@@ -79,7 +79,7 @@ export class SqliteStorage implements Storage {
    * if there is none.
    */
   #fileLoss: string | null = null;
-  #onLost: ((loss: string) => void) | null = null;
+  #onFileLoss: ((loss: string) => void) | null = null;
   #snapshotLoss: string | null = null;
   #onSnapshotLoss: ((loss: string | null) => void) | null = null;
   #state: "open" | "closing" | "failed" = "open";
@@ -100,24 +100,24 @@ export class SqliteStorage implements Storage {
     this.#addresses = new Map(opened.addresses);
     this.#peers = new Map(opened.peers);
     this.#sizeBytes = opened.sizeBytes;
-    this.#batchValidator = new BatchOrder(opened.recovered);
+    this.#batchValidator = new BatchValidator(opened.recovered);
     this.#worker = worker;
     this.#requests = new RequestSender(worker, memory);
     this.#lock = lock;
     this.#onFailure = onFailure;
-    this.#disk = new SnapshotDisk(
+    this.#snapshotDisk = new SnapshotDisk(
       opened.snapshotsFolder,
       (error) => void this.#onSnapshotFailure(error),
       opened.guard,
     );
-    this.snapshots = new FileSnapshotStore(this.#disk, opened.snapshots);
-    const volume = new DataVolume(this.guard.directory, this.#disk, this.snapshots, () =>
+    this.snapshots = new FileSnapshotStore(this.#snapshotDisk, opened.snapshots);
+    const volume = new DataVolume(this.guard.directory, this.#snapshotDisk, this.snapshots, () =>
       this.#requests.send({ kind: "shrink" }),
     );
     this.volume = volume;
-    this.#monitor = new SnapshotMonitor(this.snapshots, this.guard, {
+    this.#snapshotMonitor = new SnapshotMonitor(this.snapshots, this.guard, {
       onChange: (loss) => {
-        volume.forgetReserve();
+        volume.markReserveUnknown();
         this.#snapshotLoss = loss;
         this.#onSnapshotLoss?.(loss);
       },
@@ -148,13 +148,16 @@ export class SqliteStorage implements Storage {
   }
 
   persist(batch: PersistBatch, done: () => void): void {
-    const point = batch.snapshot?.point;
-    assert(point === undefined || this.snapshots.holds(point), "the snapshot's file is not there");
+    const snapshotPoint = batch.snapshot?.point;
+    assert(
+      snapshotPoint === undefined || this.snapshots.holds(snapshotPoint),
+      "the snapshot's file is not there",
+    );
     this.#batchValidator.check(batch);
     if (this.#fileLoss !== null) return;
-    const isIdle = this.#state === "open" && this.#pending.length === 0;
-    const ticket = this.#nextTicket(() => {
-      if (point !== undefined) this.snapshots.switched(point);
+    const isIdle = this.#state === "open" && this.#pendingWrites.length === 0;
+    const ticket = this.#registerPendingWrite(() => {
+      if (snapshotPoint !== undefined) this.snapshots.switched(snapshotPoint);
       done();
     });
     this.#requests.sendBatch(batch, ticket, isIdle);
@@ -166,7 +169,7 @@ export class SqliteStorage implements Storage {
    */
   persistAddress(nodeId: NodeId, address: string): Promise<void> {
     return new Promise((resolveDurable) => {
-      const ticket = this.#nextTicket(resolveDurable);
+      const ticket = this.#registerPendingWrite(resolveDurable);
       this.#addresses.set(nodeId, address);
       this.#requests.send({ kind: "persistAddress", ticket, nodeId, address });
     });
@@ -179,7 +182,7 @@ export class SqliteStorage implements Storage {
 
   /** Stores the identity of `nodeId`, and calls `done` once it is durable. */
   rememberPeer(nodeId: NodeId, peer: PeerIdentity, done: () => void): void {
-    const ticket = this.#nextTicket(done);
+    const ticket = this.#registerPendingWrite(done);
     this.#peers.set(nodeId, peer);
     this.#requests.send({ kind: "rememberPeer", ticket, nodeId, peer });
   }
@@ -201,7 +204,7 @@ export class SqliteStorage implements Storage {
     if (level <= this.#requiredLevel) return;
     this.#requiredLevel = level;
     const formatVersion = FORMAT_FIRST_RELEASE + level - 1;
-    const ticket = this.#nextTicket(() => undefined);
+    const ticket = this.#registerPendingWrite(() => undefined);
     this.#requests.send({ kind: "raiseFormat", formatVersion, ticket });
   }
 
@@ -215,12 +218,12 @@ export class SqliteStorage implements Storage {
    * remains readable.
    */
   state(): "ok" | "full" {
-    return this.#isFull || this.#disk.shortage?.isOfRoom === true ? "full" : "ok";
+    return this.#isFull || this.#snapshotDisk.shortage?.isOfRoom === true ? "full" : "ok";
   }
 
   /** The exhausted resource that a log write or snapshot is waiting for, or null. */
   shortage(): Shortage | null {
-    return this.#isFull ? this.#shortage : this.#disk.shortage;
+    return this.#isFull ? this.#shortage : this.#snapshotDisk.shortage;
   }
 
   /**
@@ -228,7 +231,7 @@ export class SqliteStorage implements Storage {
    * write completes after that. Unlike after a failure, the process may keep running.
    */
   whenLost(onLost: (loss: string) => void): void {
-    this.#onLost = onLost;
+    this.#onFileLoss = onLost;
     if (this.#fileLoss !== null) onLost(this.#fileLoss);
   }
 
@@ -258,7 +261,7 @@ export class SqliteStorage implements Storage {
    */
   async close(): Promise<void> {
     assert(this.#state !== "closing", "the storage was closed twice");
-    this.#monitor.stop();
+    this.#snapshotMonitor.stop();
     // Closing deletes the lock socket and the write-ahead log by path. If a volume was mounted over
     // the directory, that would delete the new volume's files, so fail instead. SQLite's own check
     // for a moved file is not enough: it compares only inode numbers, which can coincide across
@@ -277,17 +280,17 @@ export class SqliteStorage implements Storage {
     await this.snapshots.close();
   }
 
-  #nextTicket(done: () => void): number {
+  #registerPendingWrite(done: () => void): number {
     assert(this.#state !== "closing", "a write after the storage was closed");
     this.#lastTicket += 1;
-    this.#pending.push({ ticket: this.#lastTicket, done });
+    this.#pendingWrites.push({ ticket: this.#lastTicket, done });
     return this.#lastTicket;
   }
 
   #onReport(report: StorageReport): void {
     switch (report.kind) {
       case "durable":
-        this.#callDone(report.ticket);
+        this.#completeWritesThrough(report.ticket);
         return;
       case "size":
         this.#sizeBytes = report.sizeBytes;
@@ -306,7 +309,7 @@ export class SqliteStorage implements Storage {
         this.#fail(fromErrorRecord(report.error));
         return;
       case "closed":
-        if (this.#isFull || this.#fileLoss !== null) this.#pending.length = 0;
+        if (this.#isFull || this.#fileLoss !== null) this.#pendingWrites.length = 0;
         return; // the thread exits next
       case "entries":
       case "snapshotFound":
@@ -317,12 +320,16 @@ export class SqliteStorage implements Storage {
     }
   }
 
-  #callDone(durableTicket: number): void {
+  #completeWritesThrough(durableTicket: number): void {
     if (this.#state === "failed" || this.#fileLoss !== null) return;
-    for (let first = this.#pending[0]; first !== undefined; first = this.#pending[0]) {
-      if (first.ticket > durableTicket) return;
-      this.#pending.shift();
-      first.done();
+    for (
+      let oldestWrite = this.#pendingWrites[0];
+      oldestWrite !== undefined;
+      oldestWrite = this.#pendingWrites[0]
+    ) {
+      if (oldestWrite.ticket > durableTicket) return;
+      this.#pendingWrites.shift();
+      oldestWrite.done();
     }
   }
 
@@ -339,25 +346,25 @@ export class SqliteStorage implements Storage {
   #markLost(loss: string): void {
     if (this.#fileLoss !== null) return;
     this.#fileLoss = loss;
-    this.#monitor.stop();
-    this.#disk.stop();
-    this.#onLost?.(loss);
+    this.#snapshotMonitor.stop();
+    this.#snapshotDisk.stop();
+    this.#onFileLoss?.(loss);
   }
 
   #fail(error: Error): void {
     if (this.#state === "failed") return;
     this.#state = "failed";
-    this.#monitor.stop();
-    this.#disk.stop();
+    this.#snapshotMonitor.stop();
+    this.#snapshotDisk.stop();
     // Do not terminate the thread: SQLite would close the database and write to a failed disk.
     this.#worker.unref();
-    this.#pending.length = 0;
+    this.#pendingWrites.length = 0;
     this.#finishClosing?.();
     this.#onFailure(error);
   }
 
   #onExit(): void {
-    if (this.#state === "closing" && this.#pending.length === 0) this.#finishClosing?.();
+    if (this.#state === "closing" && this.#pendingWrites.length === 0) this.#finishClosing?.();
     else this.#fail(new Error("the storage thread exited unexpectedly"));
   }
 }

@@ -12,7 +12,7 @@ import { isOutOfSpace } from "./failures/storage-error.ts";
  * small snapshot.
  */
 export const RESERVE_BYTES: number = 16 * 1024 * 1024;
-const RESERVE_STEP_BYTES = 256 * 1024;
+const RESERVE_WRITE_BLOCK_BYTES = 256 * 1024;
 /**
  * A second reserve file, used if the log and the snapshots are on different file systems. It is
  * named like an unfinished database file, so that the node deletes it at startup.
@@ -103,9 +103,9 @@ export class DataVolume implements Volume {
       await this.#disk.remove(path);
       await this.#disk.remove(logPath);
       if (!shouldExist) return;
-      await this.#fill(path);
+      await this.#writeReserveFile(path);
       const { logFreeBytes = 0 } = (await this.#measureSpace()) ?? {};
-      if (logFreeBytes > LOG_RESERVE_MIN_FREE_BYTES) await this.#fill(logPath);
+      if (logFreeBytes > LOG_RESERVE_MIN_FREE_BYTES) await this.#writeReserveFile(logPath);
     };
     this.#disk.run("reserving space", change, () => {
       this.#isChangingReserve = false;
@@ -113,26 +113,28 @@ export class DataVolume implements Volume {
   }
 
   /** The reserve may have been deleted, so the next {@link setReserve} must not rely on it. */
-  forgetReserve(): void {
+  markReserveUnknown(): void {
     this.#hasReserve = null;
   }
 
   async #measureSpace(): Promise<Omit<VolumeSpace, "transientBytes"> | null> {
-    const [log, folder] = await Promise.all([
+    const [logFileSystem, snapshotFileSystem] = await Promise.all([
       measureFileSystem(this.#directory),
       measureFileSystem(this.#disk.folder),
     ]);
-    if (log === null) return null;
+    if (logFileSystem === null) return null;
     // If the snapshot folder is missing, it will be created in the data directory, on the log's
     // file system.
-    const { id, ...space } = folder ?? log;
-    if (id !== log.id && log.freeBytes < Infinity) return { ...space, logFreeBytes: log.freeBytes };
+    const { id, ...space } = snapshotFileSystem ?? logFileSystem;
+    if (id !== logFileSystem.id && logFileSystem.freeBytes < Infinity) {
+      return { ...space, logFreeBytes: logFileSystem.freeBytes };
+    }
     return space.freeBytes < Infinity ? space : null;
   }
 
-  async #fill(path: string): Promise<void> {
+  async #writeReserveFile(path: string): Promise<void> {
     // Write random bytes, because zeros would take no space on a file system that compresses.
-    const block = randomBytes(RESERVE_STEP_BYTES);
+    const block = randomBytes(RESERVE_WRITE_BLOCK_BYTES);
     const handle = await this.#disk.create(path);
     try {
       for (let bytes = 0; bytes < RESERVE_BYTES; bytes += block.length) await handle.write(block);

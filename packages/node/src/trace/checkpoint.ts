@@ -24,11 +24,11 @@ export interface SavedCheckpoint {
  * keeps only the term, kind and length. Configuration entries are kept in full.
  */
 export class Checkpoint {
-  readonly #image: string;
-  readonly #terms: readonly TermRun[];
+  readonly #coreStateJson: string;
+  readonly #termRuns: readonly TermRun[];
   readonly #firstIndex: LogIndex;
   readonly #commitIndex: LogIndex;
-  readonly #contents: Int32Array;
+  readonly #packedKindsAndLengths: Int32Array;
   readonly #configurations: (readonly [LogIndex, string])[] = [];
 
   /**
@@ -37,42 +37,44 @@ export class Checkpoint {
    */
   constructor(core: RaftCore, previous: Checkpoint | null) {
     const { firstLogIndex: firstIndex, lastLogIndex, commitIndex } = core.view();
-    this.#image = JSON.stringify(core.image());
-    this.#terms = core.termRuns(Number.MAX_SAFE_INTEGER);
+    this.#coreStateJson = JSON.stringify(core.image());
+    this.#termRuns = core.termRuns(Number.MAX_SAFE_INTEGER);
     this.#firstIndex = firstIndex;
     this.#commitIndex = commitIndex;
-    this.#contents = new Int32Array(lastLogIndex + 1 - firstIndex);
+    this.#packedKindsAndLengths = new Int32Array(lastLogIndex + 1 - firstIndex);
     let index = firstIndex;
     if (previous !== null && previous.#commitIndex >= firstIndex) {
       index = previous.#commitIndex + 1;
-      this.#contents.set(
-        previous.#contents.subarray(
+      this.#packedKindsAndLengths.set(
+        previous.#packedKindsAndLengths.subarray(
           firstIndex - previous.#firstIndex,
           index - previous.#firstIndex,
         ),
       );
       this.#configurations = previous.#configurations.filter(
-        ([at]) => at >= firstIndex && at < index,
+        ([entryIndex]) => entryIndex >= firstIndex && entryIndex < index,
       );
     }
     for (; index <= lastLogIndex; index += 1) {
       const entry = core.entryAt(index);
       assert(entry !== null, `entry ${index} is missing`);
       const content = contentOf(entry);
-      if (typeof content === "number") this.#contents[index - firstIndex] = content;
+      if (typeof content === "number") this.#packedKindsAndLengths[index - firstIndex] = content;
       else this.#configurations.push([index, content]);
     }
   }
 
   get entryCount(): number {
-    return this.#contents.length;
+    return this.#packedKindsAndLengths.length;
   }
 
   toJSON(): SavedCheckpoint {
     return {
-      image: JSON.parse(this.#image) as CoreImage,
-      terms: this.#terms,
-      contents: deflateSync(this.#contents, { level: constants.Z_BEST_SPEED }).toString("base64"),
+      image: JSON.parse(this.#coreStateJson) as CoreImage,
+      terms: this.#termRuns,
+      contents: deflateSync(this.#packedKindsAndLengths, {
+        level: constants.Z_BEST_SPEED,
+      }).toString("base64"),
       configurations: this.#configurations,
     };
   }
@@ -85,7 +87,7 @@ export function decodeCheckpointLog(saved: SavedCheckpoint): LogEntry[] {
   const configurations = new Map(saved.configurations);
   const entries: LogEntry[] = [];
   for (const { term, count } of saved.terms) {
-    for (let done = 0; done < count; done += 1) {
+    for (let offsetInRun = 0; offsetInRun < count; offsetInRun += 1) {
       const index = saved.image.beforeFirst.index + 1 + entries.length;
       entries.push(
         entryOf(index, term, configurations.get(index) ?? contents.readInt32LE(4 * entries.length)),

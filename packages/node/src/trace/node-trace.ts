@@ -45,7 +45,7 @@ export interface NodeTraceOptions {
   readonly wallMs: () => number;
   /** Cells per segment. Default: 1 MB worth. */
   readonly segmentCells?: number;
-  /** Default: {@link SENT_ENTRIES_MAX}. */
+  /** Default: {@link SENDABLE_CHECKPOINT_ENTRIES_MAX}. */
   readonly sentEntriesMax?: number;
 }
 
@@ -57,7 +57,7 @@ const PAGE_CELLS = 16 * 1024;
  * A checkpoint is sent to a client only if its Raft log has at most this many entries. A larger
  * checkpoint may not fit in a network frame, and compressing it would delay heartbeats.
  */
-const SENT_ENTRIES_MAX = 1_000_000;
+const SENDABLE_CHECKPOINT_ENTRIES_MAX = 1_000_000;
 const TICKS_BETWEEN_TIMESTAMPS = 10;
 /** How much of the trace is kept before and after the last election, as a fraction of a segment. */
 const ELECTION_MARGIN_FRACTION = 1 / 8;
@@ -73,7 +73,7 @@ export class NodeTrace implements TraceSink {
   readonly #segmentCells: number;
   readonly #segments: Segment[] = [];
   /** Evicted segments that hold the last election. */
-  #pinned: Segment[] = [];
+  #pinnedElectionSegments: Segment[] = [];
   #electionPosition = 0;
   #ticks = 0;
   #lastWallMs: number | null = null;
@@ -93,7 +93,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** Called when the core has no pending output. Only then can a new segment begin. */
-  atRest(core: RaftCore): void {
+  onOutputDrained(core: RaftCore): void {
     if (this.cells.length >= this.#segmentCells) this.#beginSegment(core);
   }
 
@@ -103,7 +103,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** Called after an idle node has woken up, and recorded all the ticks that it slept through. */
-  afterQuietTicks(): void {
+  afterIdleTicks(): void {
     this.#writeTime(this.#options.wallMs());
     this.#ticks = 0;
   }
@@ -125,21 +125,21 @@ export class NodeTrace implements TraceSink {
   }
 
   electionSeen(): void {
-    this.#electionPosition = this.#end;
-    this.#pinned = [];
+    this.#electionPosition = this.#endPosition;
+    this.#pinnedElectionSegments = [];
   }
 
   /**
    * Explains why the result of {@link page} for these arguments is too large to send to a client.
    * Null if it can be sent.
    */
-  whyNotSent(bootId: string | null, position: number): string | null {
-    const { sentEntriesMax = SENT_ENTRIES_MAX } = this.#options;
+  explainIfPageTooLarge(bootId: string | null, position: number): string | null {
+    const { sentEntriesMax = SENDABLE_CHECKPOINT_ENTRIES_MAX } = this.#options;
     const canResume = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
-    const entries = this.#firstSegment(bootId)?.checkpoint.entryCount ?? 0;
-    return canResume || entries <= sentEntriesMax
+    const checkpointEntryCount = this.#firstSegment(bootId)?.checkpoint.entryCount ?? 0;
+    return canResume || checkpointEntryCount <= sentEntriesMax
       ? null
-      : `its trace begins with a log of ${entries} entries, but at most ${sentEntriesMax} can be sent; try again after its next snapshot`;
+      : `its trace begins with a log of ${checkpointEntryCount} entries, but at most ${sentEntriesMax} can be sent; try again after its next snapshot`;
   }
 
   /**
@@ -173,7 +173,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** The whole trace, as lines of a recording. */
-  whole(): Uint8Array {
+  encodeAllPages(): Uint8Array {
     let page = this.page(null, 0);
     const lines = [page.line];
     while (page.hasMore) {
@@ -183,7 +183,7 @@ export class NodeTrace implements TraceSink {
     return Buffer.concat(lines);
   }
 
-  get #end(): number {
+  get #endPosition(): number {
     return (this.#segments.at(-1)?.start ?? 0) + this.cells.length;
   }
 
@@ -194,9 +194,12 @@ export class NodeTrace implements TraceSink {
 
   #firstSegment(bootId: string | null): Segment | undefined {
     if (bootId === FROM_ELECTION.bootId) {
-      return this.#pinned[0] ?? this.#segments.find((segment) => this.#holdsElection(segment));
+      return (
+        this.#pinnedElectionSegments[0] ??
+        this.#segments.find((segment) => this.#holdsElection(segment))
+      );
     }
-    const from = bootId === FROM_LATEST.bootId ? this.#end - PAGE_CELLS : 0;
+    const from = bootId === FROM_LATEST.bootId ? this.#endPosition - PAGE_CELLS : 0;
     return this.#segments.findLast(({ start }) => start <= from) ?? this.#segments[0];
   }
 
@@ -211,7 +214,7 @@ export class NodeTrace implements TraceSink {
    * counts as the start of the next, which may have been evicted.
    */
   #segmentAt(position: number): Segment | undefined {
-    return [...this.#pinned, ...this.#segments].findLast(
+    return [...this.#pinnedElectionSegments, ...this.#segments].findLast(
       ({ start, cells }) =>
         start <= position &&
         position < start + cells.length + (cells === this.cells ? 1 : 0) &&
@@ -226,7 +229,9 @@ export class NodeTrace implements TraceSink {
     this.cells = [];
     this.#segments.push({ start, checkpoint, cells: this.cells });
     const evicted = this.#segments.length > SEGMENTS_MAX ? this.#segments.shift() : undefined;
-    if (evicted !== undefined && this.#holdsElection(evicted)) this.#pinned.push(evicted);
+    if (evicted !== undefined && this.#holdsElection(evicted)) {
+      this.#pinnedElectionSegments.push(evicted);
+    }
   }
 }
 

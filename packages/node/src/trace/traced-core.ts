@@ -26,7 +26,7 @@ export interface TraceSink {
    * Called when the core has no pending output. A replay of the trace could start from its state at
    * this point.
    */
-  atRest(core: RaftCore): void;
+  onOutputDrained(core: RaftCore): void;
   beforeTick(): void;
   /** Called before each input that should get a timestamp accurate to the millisecond. */
   beforeInput?(): void;
@@ -36,7 +36,7 @@ export interface TraceSink {
    * Called after a batch of quiet ticks was recorded. Quiet ticks are those that an idle node
    * sleeps through, and passes to the core later.
    */
-  afterQuietTicks?(): void;
+  afterIdleTicks?(): void;
 }
 
 /**
@@ -77,7 +77,7 @@ export class TracedCore extends RaftCore {
     this.#isPassingQuietTicks = true;
     super.passQuietTicks(count);
     this.#isPassingQuietTicks = false;
-    this.#sink.afterQuietTicks?.();
+    this.#sink.afterIdleTicks?.();
   }
 
   override receive(from: NodeId, message: RaftMessage): void {
@@ -212,7 +212,7 @@ export class TracedCore extends RaftCore {
 
   #onOutputDrained(): void {
     this.recordState();
-    this.#sink.atRest(this);
+    this.#sink.onOutputDrained(this);
   }
 
   #recordResult<Result>(result: Result): Result {

@@ -14,32 +14,32 @@ export interface PeerAddresses {
  * address then costs time, but does not make the peer unreachable.
  */
 export class AddressCandidates {
-  #known: PeerAddresses;
+  #givenAddresses: PeerAddresses;
   #advertised: string | null = null;
   /** Where the peer last completed a handshake. */
   #lastReachedAddress: string | null = null;
   /** The most recently learned or verified address. */
-  #newest: string | null;
+  #addressToTryFirst: string | null;
   /**
    * Addresses that have failed in the current round, which is one pass through all candidates.
    * Learning or verifying an address starts a new round.
    */
-  readonly #failed = new Set<string>();
+  readonly #failedThisRound = new Set<string>();
 
-  constructor(known: PeerAddresses) {
-    this.#known = known;
-    this.#newest = known.configured;
+  constructor(givenAddresses: PeerAddresses) {
+    this.#givenAddresses = givenAddresses;
+    this.#addressToTryFirst = givenAddresses.configured;
   }
 
   /** The address at which the peer should be reachable; null if none is known. */
   get preferred(): string | null {
-    return this.#known.configured ?? this.#advertised ?? this.#known.startup;
+    return this.#givenAddresses.configured ?? this.#advertised ?? this.#givenAddresses.startup;
   }
 
   /** The address to dial next; null if none is known. */
   get next(): string | null {
     const addresses = this.#addressesByPriority();
-    return addresses.find((address) => !this.#failed.has(address)) ?? addresses[0] ?? null;
+    return addresses.find((address) => !this.#failedThisRound.has(address)) ?? addresses[0] ?? null;
   }
 
   /**
@@ -52,10 +52,10 @@ export class AddressCandidates {
   }
 
   /** Returns whether the address in the configuration has changed. */
-  learn(known: PeerAddresses): boolean {
-    const isNew = known.configured !== this.#known.configured;
-    this.#known = known;
-    if (isNew) this.#tryFirst(known.configured);
+  updateGivenAddresses(givenAddresses: PeerAddresses): boolean {
+    const isNew = givenAddresses.configured !== this.#givenAddresses.configured;
+    this.#givenAddresses = givenAddresses;
+    if (isNew) this.#tryFirst(givenAddresses.configured);
     return isNew;
   }
 
@@ -78,21 +78,23 @@ export class AddressCandidates {
    * Records a failed dial. Returns whether every address has now failed, which starts a new round.
    */
   markFailed(address: string): boolean {
-    this.#failed.add(address);
-    if (this.#addressesByPriority().some((candidate) => !this.#failed.has(candidate))) return false;
-    this.#failed.clear();
+    this.#failedThisRound.add(address);
+    if (this.#addressesByPriority().some((candidate) => !this.#failedThisRound.has(candidate))) {
+      return false;
+    }
+    this.#failedThisRound.clear();
     return true;
   }
 
   #tryFirst(address: string | null): void {
-    this.#newest = address;
-    this.#failed.clear();
+    this.#addressToTryFirst = address;
+    this.#failedThisRound.clear();
   }
 
   #addressesByPriority(): string[] {
-    const { configured, startup } = this.#known;
+    const { configured, startup } = this.#givenAddresses;
     const addresses = [
-      this.#newest,
+      this.#addressToTryFirst,
       this.#lastReachedAddress,
       configured,
       this.#advertised,

@@ -16,23 +16,23 @@ const KNOWN_PEERS_MAX = 24;
  * needed only until the cluster has committed a unique id for itself.
  */
 export class BootstrapPeers {
-  readonly #self: NodeId;
-  readonly #known: Map<NodeId, Incarnation>;
-  readonly #onNew: () => void;
+  readonly #selfId: NodeId;
+  readonly #incarnationById: Map<NodeId, Incarnation>;
+  readonly #onNewPeer: () => void;
 
   /**
-   * `self` is this node, one of the cluster's initial members. `onNew` is called when this node
+   * `self` is this node, one of the cluster's initial members. `onNewPeer` is called when this node
    * learns of another, so that the caller can tell the other members.
    */
-  constructor(self: Founder, onNew: () => void) {
-    this.#self = self.id;
-    this.#known = new Map([[self.id, self.incarnation]]);
-    this.#onNew = onNew;
+  constructor(self: Founder, onNewPeer: () => void) {
+    this.#selfId = self.id;
+    this.#incarnationById = new Map([[self.id, self.incarnation]]);
+    this.#onNewPeer = onNewPeer;
   }
 
   /** The list to send in a Hello. */
-  get all(): readonly Founder[] {
-    return [...this.#known]
+  get knownNodes(): readonly Founder[] {
+    return [...this.#incarnationById]
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([id, incarnation]) => ({ id, incarnation }));
   }
@@ -49,7 +49,7 @@ export class BootstrapPeers {
       this.#conflicts(id, incarnation),
     );
     if (conflictingNode === undefined) return null;
-    const correction = `correct the addresses in --initial-cluster, here and on ${from}: they mix nodes of two clusters`;
+    const fixAddressesHint = `correct the addresses in --initial-cluster, here and on ${from}: they mix nodes of two clusters`;
     // If the conflicting id is this node's or the sender's, the cause may be a wiped data directory
     // instead of a wrong address.
     const nextStep = isAtMemberAddress
@@ -60,24 +60,24 @@ export class BootstrapPeers {
       type: "HelloRefused",
       code: "otherHistory",
       message: `${from} belongs to another cluster: it knows a different node named ${conflictingNode.id}`,
-      remedy: [from, this.#self].includes(conflictingNode.id)
-        ? `${correction}; ${wipedHint}`
-        : correction,
+      remedy: [from, this.#selfId].includes(conflictingNode.id)
+        ? `${fixAddressesHint}; ${wipedHint}`
+        : fixAddressesHint,
     };
   }
 
   /** Adds the nodes known to the sender of `hello`, which belongs to this cluster. */
   learn({ acquaintances = [] }: Hello): void {
-    const sizeBefore = this.#known.size;
+    const sizeBefore = this.#incarnationById.size;
     for (const { id, incarnation } of acquaintances) {
-      if (this.#known.size === KNOWN_PEERS_MAX) break;
-      if (!this.#known.has(id)) this.#known.set(id, incarnation);
+      if (this.#incarnationById.size === KNOWN_PEERS_MAX) break;
+      if (!this.#incarnationById.has(id)) this.#incarnationById.set(id, incarnation);
     }
-    if (this.#known.size > sizeBefore) this.#onNew();
+    if (this.#incarnationById.size > sizeBefore) this.#onNewPeer();
   }
 
   #conflicts(id: NodeId, incarnation: Incarnation): boolean {
-    const known = this.#known.get(id);
+    const known = this.#incarnationById.get(id);
     return known !== undefined && known !== incarnation;
   }
 }

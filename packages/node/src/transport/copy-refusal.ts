@@ -4,7 +4,7 @@ import type { HelloRefused, NodeId } from "@quorate/wire";
  * The message for a member that runs on a wiped, outdated or copied data directory. `evidence` says
  * how that was detected.
  */
-export function describeCopy(id: NodeId, evidence: string): string {
+export function describeLostOrCopiedData(id: NodeId, evidence: string): string {
   return `${id} has lost its data, was restored from an older copy, or is a copy: ${evidence}`;
 }
 
@@ -12,7 +12,7 @@ export function describeCopy(id: NodeId, evidence: string): string {
  * The handshake refusal for a node that runs on a copy, or an older state, of the member's data
  * directory.
  */
-export function copyRefusal(id: NodeId, message: string): HelloRefused {
+export function staleDataRefusal(id: NodeId, message: string): HelloRefused {
   const remedy =
     `stop it; if the original ${id} is gone, run quorate member replace ${id} NEW-ID HOST:PORT, ` +
     "or with auto-join start it on an empty data directory";
@@ -23,7 +23,7 @@ export function copyRefusal(id: NodeId, message: string): HelloRefused {
  * Whether the refusal says that the dialing node runs on a copied data directory, and must stop
  * taking part in Raft.
  */
-export function excludesDialer({ code, isCopy }: HelloRefused): boolean {
+export function isRefusedAsCopy({ code, isCopy }: HelloRefused): boolean {
   return isCopy === true && code === "wrongIncarnation";
 }
 

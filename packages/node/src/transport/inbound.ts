@@ -56,19 +56,19 @@ export class InboundConnections {
    * because it may have begun before a partition healed.
    */
   noteDialRoundFailed(id: NodeId): boolean {
-    const counts = this.connectionsFrom(id).map((connection) => {
+    const failedRoundCounts = this.connectionsFrom(id).map((connection) => {
       const count = (this.#failedDialRounds.get(connection) ?? 0) + 1;
       this.#failedDialRounds.set(connection, count);
       return count;
     });
-    return counts.includes(2);
+    return failedRoundCounts.includes(2);
   }
 
   /**
    * Records that `id` was dialed successfully. {@link noteDialRoundFailed} then never reports a
    * wrong address for its current connections.
    */
-  noteReached(id: NodeId): void {
+  noteDialSucceeded(id: NodeId): void {
     for (const connection of this.connectionsFrom(id)) {
       this.#failedDialRounds.set(connection, Infinity);
     }

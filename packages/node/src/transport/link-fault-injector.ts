@@ -5,7 +5,7 @@ import type { Random } from "../ports/random.ts";
 type Direction = LinkFault["direction"];
 
 /** Resolution of the random numbers for drop rates and jitter. */
-const RESOLUTION = 1_000_000;
+const RANDOM_RESOLUTION = 1_000_000;
 
 /** The delayed messages of one link, in the order in which they were sent. */
 interface Queue {
@@ -18,15 +18,15 @@ interface Queue {
 export class LinkFaultInjector {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #delayMs: number;
+  readonly #defaultDelayMs: number;
   #rules: readonly LinkFault[] = [];
-  readonly #byLink = new Map<string, LinkFault & { readonly jitterMs?: number }>();
+  readonly #rulesByLink = new Map<string, LinkFault & { readonly jitterMs?: number }>();
   /** Only for links that have delayed messages. */
   readonly #queues = new Map<string, Queue>();
 
   /** @param delayMs the delay of the links that have no rule. */
   constructor(clock: Clock, random: Random, delayMs = 0) {
-    this.#delayMs = delayMs;
+    this.#defaultDelayMs = delayMs;
     this.#clock = clock;
     this.#random = random;
   }
@@ -36,15 +36,15 @@ export class LinkFaultInjector {
   }
 
   /** Whether every message passes immediately, as it does without fault injection. */
-  get isEmpty(): boolean {
+  get isPassThrough(): boolean {
     return this.#rules.length === 0 && this.#queues.size === 0;
   }
 
-  /** Replaces all rules. Messages delayed by the old rules are delivered by {@link release}. */
-  set(rules: readonly LinkFault[]): void {
+  /** Replaces all rules. Messages delayed by the old rules are delivered by {@link flushDelayed}. */
+  setRules(rules: readonly LinkFault[]): void {
     this.#rules = rules;
-    this.#byLink.clear();
-    for (const rule of rules) this.#byLink.set(keyOf(rule.peer, rule.direction), rule);
+    this.#rulesByLink.clear();
+    for (const rule of rules) this.#rulesByLink.set(linkKey(rule.peer, rule.direction), rule);
     const nowMs = this.#clock.nowMs();
     for (const { waiting } of this.#queues.values()) {
       for (const message of waiting) message.dueMs = nowMs;
@@ -52,7 +52,7 @@ export class LinkFaultInjector {
   }
 
   /** Delivers the messages delayed by the old rules, or drops them if their link is now cut. */
-  release(): void {
+  flushDelayed(): void {
     const nowMs = this.#clock.nowMs();
     for (const [link, queue] of this.#queues) this.#deliverUntil(link, queue, nowMs);
   }
@@ -65,17 +65,25 @@ export class LinkFaultInjector {
 
   /** Whether everything in that direction is dropped, including keep-alives. */
   isCut(peer: NodeId, direction: Direction): boolean {
-    return this.#byLink.get(keyOf(peer, direction))?.dropRate === 1;
+    return this.#rulesByLink.get(linkKey(peer, direction))?.dropRate === 1;
   }
 
   /** Calls `deliver` now, later or never. Messages on one link keep their order. */
   apply(peer: NodeId, direction: Direction, deliver: () => void): void {
-    const link = keyOf(peer, direction);
-    const { dropRate = 0, delayMs = this.#delayMs, jitterMs = 0 } = this.#byLink.get(link) ?? {};
-    if (dropRate > 0 && this.#random.below(RESOLUTION) < dropRate * RESOLUTION) return;
+    const link = linkKey(peer, direction);
+    const {
+      dropRate = 0,
+      delayMs = this.#defaultDelayMs,
+      jitterMs = 0,
+    } = this.#rulesByLink.get(link) ?? {};
+    if (dropRate > 0 && this.#random.below(RANDOM_RESOLUTION) < dropRate * RANDOM_RESOLUTION) {
+      return;
+    }
     const queue = this.#queues.get(link);
     const jitterOffsetMs =
-      jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(RESOLUTION)) / RESOLUTION - 1);
+      jitterMs === 0
+        ? 0
+        : jitterMs * ((2 * this.#random.below(RANDOM_RESOLUTION)) / RANDOM_RESOLUTION - 1);
     if (queue === undefined && delayMs === 0) deliver();
     else {
       this.#enqueue(link, queue, {
@@ -123,13 +131,13 @@ export class LinkFaultInjector {
     for (let first = queue.waiting[0]; first !== undefined; first = queue.waiting[0]) {
       if (first.dueMs > untilMs) break;
       queue.waiting.shift();
-      if (this.#byLink.get(link)?.dropRate !== 1) first.deliver();
+      if (this.#rulesByLink.get(link)?.dropRate !== 1) first.deliver();
     }
     queue.isDelivering = false;
     if (this.#queues.get(link) === queue) this.#schedule(link, queue);
   }
 }
 
-function keyOf(peer: NodeId, direction: Direction): string {
+function linkKey(peer: NodeId, direction: Direction): string {
   return `${direction} ${peer}`;
 }

@@ -3,9 +3,9 @@ import { nameOfMember, PROTOCOL_VERSION } from "@quorate/wire";
 import type { BootstrapPeers } from "./bootstrap-peers.ts";
 import type { OwnLog } from "./same-lineage.ts";
 import { checkLineage } from "./same-lineage.ts";
-import { describeCopy } from "./copy-refusal.ts";
+import { describeLostOrCopiedData } from "./copy-refusal.ts";
 import type { OwnLineage } from "./succession.ts";
-import { checkSuccession } from "./succession.ts";
+import { checkNotSuperseded } from "./succession.ts";
 
 /**
  * Identifies one run of a peer: the data directory that it uses, and which start of its process
@@ -19,12 +19,12 @@ export interface PeerBoot {
 }
 
 /** A node's view of the membership, which decides who may connect. */
-export interface KnownMembers extends Omit<OwnLog, "clusterId" | "nodeId" | "joined"> {
+export interface KnownMembers extends Omit<OwnLog, "clusterId" | "nodeId" | "joinedOriginId"> {
   readonly configurationIndex: LogIndex;
 }
 
 /** The node that admits connections, and what it knows about its peers. */
-export interface AdmissionRules {
+export interface AdmissionContext {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   members(): KnownMembers;
@@ -50,12 +50,12 @@ export interface AdmissionRules {
  * existing id could vote twice in a term (Diss. §3.8).
  */
 export class Admission {
-  readonly #rules: AdmissionRules;
+  readonly #context: AdmissionContext;
   /** Admissions that are not durable yet. Handshakes in the meantime are checked against them. */
-  readonly #pending = new Map<NodeId, PendingBoot>();
+  readonly #unsavedBoots = new Map<NodeId, PendingBoot>();
 
-  constructor(rules: AdmissionRules) {
-    this.#rules = rules;
+  constructor(context: AdmissionContext) {
+    this.#context = context;
   }
 
   /** Returns a rejection, or null once `hello` is accepted and the peer's record is durable. */
@@ -63,7 +63,7 @@ export class Admission {
     const refusal = this.#checkTarget(hello);
     if (refusal !== null || hello.role !== "peer") return refusal;
     const answer = this.#checkMember(hello) ?? this.#checkBoot(hello);
-    if (answer === null || answer instanceof Promise) this.#rules.bootstrapPeers()?.learn(hello);
+    if (answer === null || answer instanceof Promise) this.#context.bootstrapPeers()?.learn(hello);
     return answer;
   }
 
@@ -74,7 +74,7 @@ export class Admission {
    * value is stored outside the log.
    */
   get joinedOriginId(): OriginId | null {
-    return this.lastBootOf(this.#rules.nodeId)?.incarnation ?? null;
+    return this.lastBootOf(this.#context.nodeId)?.incarnation ?? null;
   }
 
   /**
@@ -84,15 +84,15 @@ export class Admission {
    * must have been committed.
    */
   get lineage(): OwnLineage {
-    const { origin, configuration } = this.#rules.members();
+    const { origin, configuration } = this.#context.members();
     const id = origin?.id ?? this.joinedOriginId ?? configuration.origin?.id ?? null;
-    return { nodeId: this.#rules.nodeId, origin: id, replaces: origin?.replaces ?? [] };
+    return { nodeId: this.#context.nodeId, origin: id, replaces: origin?.replaces ?? [] };
   }
 
   /** Records the origin of the peer that sends the first entries to this node's empty log. */
   recordJoinedOrigin({ origin, bootId }: Hello): void {
     if (origin === undefined) return;
-    void this.remember(this.#rules.nodeId, { incarnation: origin, bootNumber: 0, bootId });
+    void this.saveBoot(this.#context.nodeId, { incarnation: origin, bootNumber: 0, bootId });
   }
 
   /**
@@ -100,13 +100,13 @@ export class Admission {
    * mismatch of origins, but older releases do not, so the dialing side checks too.
    */
   checkOutbound(hello: Hello): HelloRefused | null {
-    const refusal = checkSuccession(this.lineage, hello) ?? this.#checkLineage(hello);
-    if (refusal === null) this.#rules.bootstrapPeers()?.learn(hello);
+    const refusal = checkNotSuperseded(this.lineage, hello) ?? this.#checkLineage(hello);
+    if (refusal === null) this.#context.bootstrapPeers()?.learn(hello);
     return refusal;
   }
 
   #checkTarget(hello: Hello): HelloRefused | null {
-    const { clusterId, nodeId } = this.#rules;
+    const { clusterId, nodeId } = this.#context;
     if (hello.protocolVersion !== PROTOCOL_VERSION) {
       return refuse(
         "protocolVersion",
@@ -123,7 +123,8 @@ export class Admission {
     }
     // Check this before the node id: a restored or recovered cluster may have a node with another
     // id at a former member's address.
-    const supersededRefusal = hello.role === "peer" ? checkSuccession(this.lineage, hello) : null;
+    const supersededRefusal =
+      hello.role === "peer" ? checkNotSuperseded(this.lineage, hello) : null;
     if (supersededRefusal !== null) return supersededRefusal;
     if (hello.to !== nodeId && (hello.to !== null || hello.role === "peer")) {
       if (hello.to !== null && nameOfMember(hello.to) === nameOfMember(nodeId)) {
@@ -148,24 +149,29 @@ export class Admission {
    * of its Hello is ignored, because a peer that connected with an empty log may have entries by
    * now.
    */
-  checkAgain(hello: Hello): HelloRefused | null {
+  recheckLineage(hello: Hello): HelloRefused | null {
     return this.#checkLineage({ ...hello, isEmpty: false });
   }
 
   #checkLineage(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
-    const { clusterId, nodeId } = this.#rules;
-    const lastAdmitted = this.#rules.storedBootOf(hello.from);
+    const { clusterId, nodeId } = this.#context;
+    const lastAdmitted = this.#context.storedBootOf(hello.from);
     const wasAdmitted = lastAdmitted !== null && lastAdmitted.incarnation === hello.incarnation;
-    const localState = { clusterId, nodeId, joined: this.joinedOriginId, ...this.#rules.members() };
+    const localState = {
+      clusterId,
+      nodeId,
+      joinedOriginId: this.joinedOriginId,
+      ...this.#context.members(),
+    };
     return (
-      this.#rules.bootstrapPeers()?.check(hello, isAtMemberAddress) ??
+      this.#context.bootstrapPeers()?.check(hello, isAtMemberAddress) ??
       checkLineage(localState, hello, wasAdmitted)
     );
   }
 
   #checkMember(hello: Hello): HelloRefused | null {
     const { from } = hello;
-    const { clusterId, nodeId } = this.#rules;
+    const { clusterId, nodeId } = this.#context;
     if (from === nodeId) {
       return refuse(
         "wrongNode",
@@ -173,13 +179,13 @@ export class Admission {
         "give every node a unique id",
       );
     }
-    const known = this.#rules.members();
-    const { voters, retired } = known.configuration;
+    const membership = this.#context.members();
+    const { voters, retired } = membership.configuration;
     // Never tell a node with another origin that it was removed: it would believe that its own
     // cluster had removed it.
-    const isForeign =
-      known.origin !== null && (hello.origin ?? known.origin.id) !== known.origin.id;
-    if (known.isCommitted && retired.includes(from) && !isForeign) {
+    const hasDifferentOrigin =
+      membership.origin !== null && (hello.origin ?? membership.origin.id) !== membership.origin.id;
+    if (membership.isCommitted && retired.includes(from) && !hasDifferentOrigin) {
       const successor = voters.find((id) => nameOfMember(id) === nameOfMember(from));
       if (successor !== undefined) {
         return refuse(
@@ -196,24 +202,24 @@ export class Admission {
     }
     const lineageRefusal = this.#checkLineage(
       hello,
-      hello.advertiseAddress === this.#rules.addressOf(from),
+      hello.advertiseAddress === this.#context.addressOf(from),
     );
     // If the peer's Hello identifies another cluster, report that instead of `notMember`, whose
     // advice to add the peer would not help.
-    const showsLineage = hello.origin !== undefined || hello.acquaintances !== undefined;
-    if (lineageRefusal !== null && showsLineage) return lineageRefusal;
-    return this.#checkKnown(hello) ?? lineageRefusal;
+    const helloIdentifiesCluster = hello.origin !== undefined || hello.acquaintances !== undefined;
+    if (lineageRefusal !== null && helloIdentifiesCluster) return lineageRefusal;
+    return this.#checkInConfiguration(hello) ?? lineageRefusal;
   }
 
-  #checkKnown({ from, configurationIndex }: Hello): HelloRefused | null {
-    const { clusterId } = this.#rules;
-    const known = this.#rules.members();
-    const { voters, votersOutgoing, learners, retired } = known.configuration;
+  #checkInConfiguration({ from, configurationIndex }: Hello): HelloRefused | null {
+    const { clusterId } = this.#context;
+    const membership = this.#context.members();
+    const { voters, votersOutgoing, learners, retired } = membership.configuration;
     // A node that is waiting to be added knows no members, and learns of them when they connect.
     if (voters.length === 0) return null;
     if ([...voters, ...votersOutgoing, ...learners, ...retired].includes(from)) return null;
     // A lagging node must accept members that it does not know yet: one of them may be the leader.
-    if ((configurationIndex ?? 0) > known.configurationIndex) return null;
+    if ((configurationIndex ?? 0) > membership.configurationIndex) return null;
     return refuse(
       "notMember",
       `${from} is not a member of cluster ${clusterId}`,
@@ -231,25 +237,26 @@ export class Admission {
     // The cluster's origin record lists the data directory of each initial member, in `founders`.
     // Check that list too: an initial member may have been down ever since this node joined, and
     // this node then has no other record of its directory.
-    const initialMember = this.#rules.members().origin?.founders.find(({ id }) => id === from);
+    const initialMember = this.#context.members().origin?.founders.find(({ id }) => id === from);
     if (initialMember !== undefined && initialMember.incarnation !== incarnation) {
       return this.#wrongDirectoryRefusal(hello);
     }
     if (lastAdmitted !== null) {
       if (lastAdmitted.incarnation !== incarnation) return this.#wrongDirectoryRefusal(hello);
-      // Older releases send no boot number. Their boot id changes at each start, so it is not compared.
-      const isUnnumbered = bootNumber === null && lastAdmitted.bootNumber === 0;
+      // Older releases send no boot number. Their boot id changes at each start, so it is not
+      // compared.
+      const lacksBootNumber = bootNumber === null && lastAdmitted.bootNumber === 0;
       if (
         boot.bootNumber === lastAdmitted.bootNumber &&
-        (isUnnumbered || bootId === lastAdmitted.bootId)
+        (lacksBootNumber || bootId === lastAdmitted.bootId)
       ) {
         // The peer's record may not be durable yet, for example because this node's disk is full.
         // The peer then keeps reconnecting, and every attempt waits for the same pending write.
-        return this.#pending.get(from)?.durable ?? null;
+        return this.#unsavedBoots.get(from)?.durable ?? null;
       }
-      return this.#rules.checkRestart(hello);
+      return this.#context.checkRestart(hello);
     }
-    return this.remember(from, boot);
+    return this.saveBoot(from, boot);
   }
 
   /**
@@ -258,7 +265,7 @@ export class Admission {
    * data.
    */
   #wrongDirectoryRefusal({ from, advertiseAddress }: Hello): HelloRefused {
-    const address = this.#rules.addressOf(from);
+    const address = this.#context.addressOf(from);
     if (address === null || (advertiseAddress ?? address) === address) {
       return lostDataRefusal(from, "it has a different data directory than before");
     }
@@ -274,16 +281,16 @@ export class Admission {
    * yet.
    */
   lastBootOf(id: NodeId): PeerBoot | null {
-    return this.#pending.get(id)?.boot ?? this.#rules.storedBootOf(id);
+    return this.#unsavedBoots.get(id)?.boot ?? this.#context.storedBootOf(id);
   }
 
   /** Records the identity of an admitted process, and resolves once that is durable. */
-  remember(id: NodeId, boot: PeerBoot): Promise<null> {
-    const durable = this.#rules.rememberPeer(id, boot).then(() => {
-      if (this.#pending.get(id)?.boot === boot) this.#pending.delete(id);
+  saveBoot(id: NodeId, boot: PeerBoot): Promise<null> {
+    const durable = this.#context.rememberPeer(id, boot).then(() => {
+      if (this.#unsavedBoots.get(id)?.boot === boot) this.#unsavedBoots.delete(id);
       return null;
     });
-    this.#pending.set(id, { boot, durable });
+    this.#unsavedBoots.set(id, { boot, durable });
     return durable;
   }
 }
@@ -293,10 +300,10 @@ interface PendingBoot {
   readonly durable: Promise<null>;
 }
 
-function lostDataRefusal(id: NodeId, what: string): HelloRefused {
+function lostDataRefusal(id: NodeId, evidence: string): HelloRefused {
   return refuse(
     "wrongIncarnation",
-    describeCopy(id, what),
+    describeLostOrCopiedData(id, evidence),
     `replace it with a node that has a new id: quorate member replace ${id} NEW-ID HOST:PORT ` +
       "(in a local cluster: quorate remove-node " +
       `${id} && quorate add-node)`,

@@ -3,7 +3,7 @@ import type { Connection, ConnectionErrorKind, Dialer, Dialing } from "@quorate/
 import { ConnectionError } from "@quorate/wire/net";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
-import { excludesDialer } from "./copy-refusal.ts";
+import { isRefusedAsCopy } from "./copy-refusal.ts";
 import { DialRounds } from "./dial-rounds.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
 import type { PeerBoot } from "./peer-admission.ts";
@@ -19,7 +19,7 @@ export interface PeerLinkEvents {
    * Called with false when the connection is lost. Called again with true if a redial then finds
    * the peer's port closed.
    */
-  onDown(refused: boolean): void;
+  onDown(isPortClosed: boolean): void;
   /** Called after each round of dials in which every address of the peer failed. */
   onDialRoundFailed(): void;
   /**
@@ -31,7 +31,7 @@ export interface PeerLinkEvents {
    * The peer rejected this node, or, if `byPeer` is false, this node rejected the peer. Repeats of
    * the same rejection are not reported.
    */
-  onRefused(refusal: HelloRefused, byPeer: boolean): void;
+  onHandshakeRejected(refusal: HelloRefused, byPeer: boolean): void;
 }
 
 /** The directions of a link that an injected fault has cut. */
@@ -45,7 +45,7 @@ export interface PeerLinkOptions {
   readonly cutDirections: () => CutDirections;
   readonly peer: NodeId;
   /** The addresses at which the peer may be reachable. Shared by all links to the peer. */
-  readonly candidates: AddressCandidates;
+  readonly addressCandidates: AddressCandidates;
   /** Builds the Hello for each new connection. */
   readonly hello: () => Hello;
   /** The identity of the peer process that was last admitted; null if the peer has never connected. */
@@ -63,16 +63,16 @@ export interface PeerLinkOptions {
  * The number of redials without backoff after a lost connection: a dying process may still accept a
  * connection before its port closes.
  */
-const QUICK_REDIALS = 3;
+const QUICK_REDIALS_MAX = 3;
 
 /**
  * The most messages that are held until the connection is up. This equals the number that a
  * snapshot transfer has in flight.
  */
-const HELD_MAX = 2;
+const HELD_MESSAGES_MAX = 2;
 
 /** Maximum number of dial errors that are remembered in order not to report them twice. */
-const REPORTED_MAX = 16;
+const REPORTED_ERRORS_MAX = 16;
 
 /**
  * The connection that carries this node's messages to one peer. It reconnects indefinitely: at once
@@ -84,9 +84,9 @@ export class PeerLink {
   readonly #options: PeerLinkOptions;
   #connection: Connection | null = null;
   /** The dial in progress. While connected, this is a probe of the configured address. */
-  #attempt: Dialing | null = null;
+  #dialAttempt: Dialing | null = null;
   #redialTimer: Timer | null = null;
-  readonly #rounds: DialRounds;
+  readonly #dialRounds: DialRounds;
   #quickRedials = 0;
   /** The link is reconnecting only to repeat its handshake, so no events are emitted for it. */
   #isRepeatingHandshake = false;
@@ -95,7 +95,7 @@ export class PeerLink {
   /** The latest handshake rejection, until a connection succeeds. */
   #refusal: HelloRefused | null = null;
   /** The latest rejection that came from this node. */
-  #ownRefusal: HelloRefused | null = null;
+  #refusalByThisNode: HelloRefused | null = null;
   /** Messages that wait for the dial in progress. */
   #heldMessages: RaftMessage[] = [];
   readonly #outbox = new PeerOutbox();
@@ -105,7 +105,7 @@ export class PeerLink {
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
-    this.#rounds = new DialRounds(options.limits, options.random);
+    this.#dialRounds = new DialRounds(options.limits, options.random);
   }
 
   get isConnected(): boolean {
@@ -146,9 +146,9 @@ export class PeerLink {
   }
 
   /** Ends the backoff and dials now, because the peer was seen alive. */
-  wake(): void {
+  skipBackoff(): void {
     if (this.#redialTimer === null) return;
-    this.#rounds.restart();
+    this.#dialRounds.restart();
     this.dialNow();
   }
 
@@ -167,7 +167,7 @@ export class PeerLink {
    */
   repeatHandshake(): void {
     const connection = this.#connection;
-    if (connection === null && this.#attempt === null) return;
+    if (connection === null && this.#dialAttempt === null) return;
     this.#connection = null;
     this.#isRepeatingHandshake ||= connection !== null;
     connection?.close();
@@ -182,7 +182,7 @@ export class PeerLink {
   onAdmitted(isNewAddress: boolean): void {
     const connection = this.#connection;
     if (connection === null && isNewAddress) this.dialNow();
-    else if (connection === null || this.#isCurrentPeerProcess(connection)) this.wake();
+    else if (connection === null || this.#isCurrentPeerProcess(connection)) this.skipBackoff();
     else connection.destroy(stalePeerError(connection, "closed"));
   }
 
@@ -194,7 +194,7 @@ export class PeerLink {
   /** Like {@link send}, but without a connection the newest messages are held until it is up. */
   sendWhenConnected(message: RaftMessage): void {
     if (this.#connection === null) {
-      this.#heldMessages = [...this.#heldMessages, message].slice(-HELD_MAX);
+      this.#heldMessages = [...this.#heldMessages, message].slice(-HELD_MESSAGES_MAX);
     } else this.send(message);
   }
 
@@ -215,7 +215,7 @@ export class PeerLink {
   }
 
   /** Validates the peer's Hello again, and closes the connection if it is now rejected. */
-  recheck(validate: (hello: Hello) => HelloRefused | null): void {
+  revalidateHello(validate: (hello: Hello) => HelloRefused | null): void {
     const connection = this.#connection;
     if (connection === null || validate(connection.remoteHello) === null) return;
     connection.destroy(
@@ -235,15 +235,16 @@ export class PeerLink {
   #stopTrying(): void {
     this.#redialTimer?.cancel();
     this.#redialTimer = null;
-    const attempt = this.#attempt;
-    this.#attempt = null;
+    const attempt = this.#dialAttempt;
+    this.#dialAttempt = null;
     attempt?.cancel();
   }
 
   #dial(): void {
     if (!this.#isOpen) return;
-    const { hello, limits, dialer, candidates } = this.#options;
-    const address = this.#connection === null ? candidates.next : candidates.preferred;
+    const { hello, limits, dialer, addressCandidates } = this.#options;
+    const address =
+      this.#connection === null ? addressCandidates.next : addressCandidates.preferred;
     if (address === null || address === this.address) return;
     if (this.#isCut()) {
       this.#hasFinishedFirstDial = true;
@@ -270,39 +271,39 @@ export class PeerLink {
         },
       },
     });
-    this.#attempt = attempt;
+    this.#dialAttempt = attempt;
     attempt.connected.then(
       (connection) => {
         dialedConnection = connection;
-        if (this.#attempt === attempt) this.#onConnected(connection);
+        if (this.#dialAttempt === attempt) this.#onConnected(connection);
         else connection.close();
       },
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
-        if (error.refusal !== null && excludesDialer(error.refusal)) {
+        if (error.refusal !== null && isRefusedAsCopy(error.refusal)) {
           // The peer has banned this node for running on a copied data directory. The ban does not
           // apply if the two nodes' histories have diverged. The peer judges that by the `epochs`
           // in our Hello, which are random ids that successive leaders committed. So if our epochs
           // changed during the dial, redial with the new ones.
           if (sentHello.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
-            if (this.#attempt === attempt) this.dialNow();
+            if (this.#dialAttempt === attempt) this.dialNow();
             return;
           }
           // Report the ban at once: by the end of the round of dials, another refusal or a success
           // may have replaced it.
-          this.#noteRefusal(error.refusal);
+          this.#recordAndReportRefusal(error.refusal);
         }
-        if (this.#attempt === attempt) this.#onDialFailed(error, address);
+        if (this.#dialAttempt === attempt) this.#onDialFailed(error, address);
       },
     );
   }
 
   #onConnected(connection: Connection): void {
-    const { candidates, cutDirections, events, limits, validate } = this.#options;
+    const { addressCandidates, cutDirections, events, limits, validate } = this.#options;
     const refusal = validate(connection.remoteHello);
     if (refusal !== null) {
       connection.close();
-      this.#ownRefusal = refusal;
+      this.#refusalByThisNode = refusal;
       this.#onDialFailed(rejectionError(connection, refusal), connection.remoteAddress);
       return;
     }
@@ -312,21 +313,21 @@ export class PeerLink {
       return;
     }
     const oldConnection = this.#connection;
-    this.#attempt = null;
+    this.#dialAttempt = null;
     this.#connection = connection;
     this.#hasFinishedFirstDial = true;
     // The peer ignores messages still in flight on the old connection. Raft retransmits them.
     oldConnection?.close();
     connection.lose(cutDirections());
-    candidates.markReached(connection.remoteAddress);
-    this.#rounds.restart();
+    addressCandidates.markReached(connection.remoteAddress);
+    this.#dialRounds.restart();
     this.#isLossUnresolved = false;
     this.#refusal = null;
     this.#reportedErrors.clear();
     if (!this.#isRepeatingHandshake) events.onConnected(connection);
     this.#isRepeatingHandshake = false;
     for (const message of this.#heldMessages.splice(0)) this.send(message);
-    if (candidates.preferred !== this.address) this.#redialAfter(limits.refusedPauseMs);
+    if (addressCandidates.preferred !== this.address) this.#redialAfter(limits.refusedPauseMs);
   }
 
   #onConnectionLost(): void {
@@ -338,8 +339,8 @@ export class PeerLink {
   }
 
   #onDialFailed(error: ConnectionError, address: string): void {
-    const { limits, candidates, events } = this.#options;
-    this.#attempt = null;
+    const { limits, addressCandidates, events } = this.#options;
+    this.#dialAttempt = null;
     if (this.#isRepeatingHandshake) {
       this.#isRepeatingHandshake = false;
       this.#isLossUnresolved = true;
@@ -349,26 +350,30 @@ export class PeerLink {
       this.#redialAfter(limits.refusedPauseMs);
       return;
     }
-    if (error.kind === "refused" && this.#isLossUnresolved && candidates.isPrimary(address)) {
+    if (
+      error.kind === "refused" &&
+      this.#isLossUnresolved &&
+      addressCandidates.isPrimary(address)
+    ) {
       this.#isLossUnresolved = false;
       events.onDown(true);
     }
     const mayBeExiting =
       this.#isLossUnresolved && (error.kind === "reset" || error.kind === "closed");
-    if (mayBeExiting && this.#quickRedials < QUICK_REDIALS) {
+    if (mayBeExiting && this.#quickRedials < QUICK_REDIALS_MAX) {
       this.#quickRedials += 1;
       this.#redialAfter(1);
       return;
     }
-    this.#report(error);
-    if (isOwnTlsRefusal(error)) this.#ownRefusal = error.refusal;
-    this.#rounds.recordFailure(error.refusal);
-    if (!candidates.markFailed(address)) {
+    this.#reportUnreachableOnce(error);
+    if (isOwnTlsRefusal(error)) this.#refusalByThisNode = error.refusal;
+    this.#dialRounds.recordFailure(error.refusal);
+    if (!addressCandidates.markFailed(address)) {
       this.#dial();
       return;
     }
-    const { pauseMs, refusal } = this.#rounds.end();
-    this.#noteRefusal(refusal);
+    const { pauseMs, refusal } = this.#dialRounds.end();
+    this.#recordAndReportRefusal(refusal);
     this.#hasFinishedFirstDial = true;
     this.#heldMessages = [];
     // A peer that rejects the handshake was reached, so its address is right.
@@ -378,9 +383,9 @@ export class PeerLink {
     this.#redialAfter(pauseMs);
   }
 
-  #report(error: ConnectionError): void {
+  #reportUnreachableOnce(error: ConnectionError): void {
     if (error.refusal !== null || this.#reportedErrors.has(error.message)) return;
-    if (this.#reportedErrors.size >= REPORTED_MAX) this.#reportedErrors.clear();
+    if (this.#reportedErrors.size >= REPORTED_ERRORS_MAX) this.#reportedErrors.clear();
     this.#reportedErrors.add(error.message);
     this.#options.events.onUnreachable(error);
   }
@@ -406,12 +411,12 @@ export class PeerLink {
     });
   }
 
-  #noteRefusal(refusal: HelloRefused | null): void {
+  #recordAndReportRefusal(refusal: HelloRefused | null): void {
     if (refusal === null) return;
     const previousRefusal = this.#refusal;
     this.#refusal = refusal;
     if (previousRefusal?.code !== refusal.code || previousRefusal.message !== refusal.message) {
-      this.#options.events.onRefused(refusal, refusal !== this.#ownRefusal);
+      this.#options.events.onHandshakeRejected(refusal, refusal !== this.#refusalByThisNode);
     }
   }
 }

@@ -16,14 +16,14 @@ interface QueuedAppend {
  * on a slow link cannot trigger an election.
  */
 export class PeerOutbox {
-  #queued: QueuedAppend[] = [];
+  #queuedAppends: QueuedAppend[] = [];
   #queuedBytes = 0;
 
   send(connection: Connection, message: RaftMessage): void {
-    this.#dropSent(connection.backlogBytes);
-    if (this.#isSupersededBy(message)) {
+    this.#forgetSentAppends(connection.backlogBytes);
+    if (this.#isQueueSupersededBy(message)) {
       connection.discardBacklog();
-      this.#dropSent(0);
+      this.#forgetSentAppends(0);
     }
     if (message.type === "AppendEntries") this.#sendAppend(connection, message);
     // `send` copies the chunk, because the snapshot's buffer is reused.
@@ -34,7 +34,7 @@ export class PeerOutbox {
   #sendAppend(connection: Connection, message: AppendEntries): void {
     const { term, prevLogIndex, prevLogTerm, entries } = message;
     if (entries.length === 0) {
-      const next = this.#queued[0];
+      const next = this.#queuedAppends[0];
       connection.sendUrgent(next === undefined ? message : heartbeatBefore(next, message));
       // The rewritten heartbeat lets the follower commit only up to `next.prevLogIndex`. If the
       // leader has committed further, also queue the original heartbeat behind the entries.
@@ -45,23 +45,23 @@ export class PeerOutbox {
     const frameBytes = connection.sendShared(message);
     if (connection.backlogBytes === 0) return;
     const lastIndex = prevLogIndex + entries.length;
-    this.#queued.push({ term, prevLogIndex, prevLogTerm, lastIndex, frameBytes });
+    this.#queuedAppends.push({ term, prevLogIndex, prevLogTerm, lastIndex, frameBytes });
     this.#queuedBytes += frameBytes;
   }
 
   /** Queued entries are obsolete in a later term, or once the leader rewinds to retransmit them. */
-  #isSupersededBy(message: RaftMessage): boolean {
-    const last = this.#queued.at(-1);
+  #isQueueSupersededBy(message: RaftMessage): boolean {
+    const last = this.#queuedAppends.at(-1);
     if (last === undefined) return false;
     if (message.term > last.term) return true;
     return message.type === "AppendEntries" && message.prevLogIndex < last.lastIndex;
   }
 
-  #dropSent(backlogBytes: number): void {
-    for (let first = this.#queued[0]; first !== undefined; first = this.#queued[0]) {
+  #forgetSentAppends(backlogBytes: number): void {
+    for (let first = this.#queuedAppends[0]; first !== undefined; first = this.#queuedAppends[0]) {
       if (this.#queuedBytes - first.frameBytes < backlogBytes) return;
       this.#queuedBytes -= first.frameBytes;
-      this.#queued.shift();
+      this.#queuedAppends.shift();
     }
   }
 }

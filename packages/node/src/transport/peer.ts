@@ -7,7 +7,7 @@ import { AddressCandidates } from "./address-candidates.ts";
 
 export interface PeerOptions extends Omit<
   PeerLinkOptions,
-  "peer" | "hello" | "candidates" | "currentPeerBoot"
+  "peer" | "hello" | "addressCandidates" | "currentPeerBoot"
 > {
   readonly id: NodeId;
   readonly addresses: PeerAddresses;
@@ -23,7 +23,7 @@ const NO_EVENTS: PeerLinkEvents = {
   onDown: () => undefined,
   onDialRoundFailed: () => undefined,
   onUnreachable: () => undefined,
-  onRefused: () => undefined,
+  onHandshakeRejected: () => undefined,
 };
 
 /**
@@ -33,11 +33,11 @@ const NO_EVENTS: PeerLinkEvents = {
  */
 export class Peer {
   /** The link for messages. Only its state is reported as the peer's connection state. */
-  readonly link: PeerLink;
+  readonly messageLink: PeerLink;
   /** The message link, and the snapshot link once it exists. */
   readonly links: PeerLink[];
   readonly #options: PeerOptions;
-  readonly #candidates: AddressCandidates;
+  readonly #addressCandidates: AddressCandidates;
   /** The identity of the peer process that was last admitted; null if the peer has never connected. */
   #lastAdmittedIdentity: PeerBoot | null = null;
   #snapshotLink: PeerLink | null = null;
@@ -45,19 +45,19 @@ export class Peer {
 
   constructor(options: PeerOptions) {
     this.#options = options;
-    this.#candidates = new AddressCandidates(options.addresses);
-    this.link = this.#createLink(false);
-    this.links = [this.link];
+    this.#addressCandidates = new AddressCandidates(options.addresses);
+    this.messageLink = this.#createLink(false);
+    this.links = [this.messageLink];
   }
 
   /** The address at which the peer should be reachable; null if none is known. */
   get preferredAddress(): string | null {
-    return this.#candidates.preferred;
+    return this.#addressCandidates.preferred;
   }
 
   /** Updates the peer's addresses, and redials if the configured one has changed. */
-  learn(addresses: PeerAddresses): void {
-    if (!this.#candidates.learn(addresses)) return;
+  updateAddresses(addresses: PeerAddresses): void {
+    if (!this.#addressCandidates.updateGivenAddresses(addresses)) return;
     for (const link of this.links) link.dialNow();
   }
 
@@ -69,8 +69,9 @@ export class Peer {
       bootNumber: bootNumber ?? 0,
       bootId,
     };
-    const isNew = advertiseAddress !== null && this.#candidates.markAdvertised(advertiseAddress);
-    for (const link of this.links) link.onAdmitted(isNew);
+    const isNewAddress =
+      advertiseAddress !== null && this.#addressCandidates.markAdvertised(advertiseAddress);
+    for (const link of this.links) link.onAdmitted(isNewAddress);
   }
 
   /** Sends on the snapshot connection, which is opened on first use. */
@@ -94,7 +95,7 @@ export class Peer {
     const bulkMaxBytes = Math.min(BULK_QUEUE_MAX_BYTES, limits.queueMaxBytes);
     return new PeerLink({
       ...this.#options,
-      candidates: this.#candidates,
+      addressCandidates: this.#addressCandidates,
       peer: id,
       currentPeerBoot: () => this.#lastAdmittedIdentity,
       hello: () => helloTo(id, bulk),

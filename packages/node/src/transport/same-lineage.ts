@@ -36,11 +36,11 @@ export interface OwnLog {
    * The origin id that this node was given when it joined the cluster. Null if the cluster had no
    * origin yet, or if this node is an initial member.
    */
-  readonly joined: OriginId | null;
+  readonly joinedOriginId: OriginId | null;
   /** The node has no log entries and no snapshot. */
   readonly isEmpty: boolean;
   /** False while entries that were lost to corruption have not been replicated again. */
-  readonly isWhole: boolean;
+  readonly hasIntactLog: boolean;
   /**
    * The store's feature level, which determines the commands that its log may contain. Absent if it
    * is below 3.
@@ -62,7 +62,7 @@ export function checkLineage(
   hello: Hello,
   wasAdmitted: boolean,
 ): HelloRefused | null {
-  const ownOrigin = localLog.origin?.id ?? localLog.joined;
+  const ownOrigin = localLog.origin?.id ?? localLog.joinedOriginId;
   if (ownOrigin !== null && hello.origin !== undefined) {
     return hello.origin === ownOrigin
       ? checkVersion(localLog, hello)
@@ -127,7 +127,10 @@ function checkWithoutOrigin(
  * reason completes a sentence that starts with the server's address. Stricter than
  * {@link checkLineage}: the server must have this cluster's origin, or no data.
  */
-export function checkNewMember(localLog: Omit<OwnLog, "joined">, hello: Hello): string | null {
+export function checkNewMember(
+  localLog: Omit<OwnLog, "joinedOriginId">,
+  hello: Hello,
+): string | null {
   const { clusterId, configuration, origin } = localLog;
   const { from, softwareVersion } = hello;
   // The server is already a member, and is only changing its address. Its identity is checked
@@ -152,9 +155,9 @@ export function checkNewMember(localLog: Omit<OwnLog, "joined">, hello: Hello): 
  * Whether this node is certainly the only member. If so, the membership cannot change without it,
  * so a peer that it does not know cannot be a member.
  */
-function isSoleMember({ nodeId, configuration, isCommitted, isWhole }: OwnLog): boolean {
+function isSoleMember({ nodeId, configuration, isCommitted, hasIntactLog }: OwnLog): boolean {
   const [firstMember, ...otherMembers] = membersIn(configuration);
-  return isWhole && isCommitted && firstMember === nodeId && otherMembers.length === 0;
+  return hasIntactLog && isCommitted && firstMember === nodeId && otherMembers.length === 0;
 }
 
 /** Whether a peer without an origin is a member that has not yet received the origin's entry. */

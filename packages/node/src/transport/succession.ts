@@ -28,7 +28,7 @@ export interface OwnLineage {
  * the other's, and otherwise null
  * (docs/internals/decisions/0033-a-successor-ends-its-predecessor.md).
  */
-export function checkSuccession(own: OwnLineage, hello: Hello): HelloRefused | null {
+export function checkNotSuperseded(own: OwnLineage, hello: Hello): HelloRefused | null {
   if (hello.origin !== undefined && own.replaces.includes(hello.origin)) {
     return replacedRefusal(hello.from, own.nodeId);
   }

@@ -84,7 +84,7 @@ export const PEER_LINK_DEFAULTS: PeerLinkLimits = {
 };
 
 /** {@link PeerLinkLimits} for the setting `slow`, which slows Raft down so that people can watch it. */
-export const SLOW_PEER_LINKS: PeerLinkLimits = {
+export const SLOW_PEER_LINK_LIMITS: PeerLinkLimits = {
   ...PEER_LINK_DEFAULTS,
   farewellMs: pacedMs(PEER_LINK_DEFAULTS.farewellMs, true),
   messageDelayMs: SLOW.messageDelayMs,
@@ -146,7 +146,7 @@ export class TcpTransport implements Transport {
     whenReady(() => {
       if (this.#closed) return;
       this.#isDialing = true;
-      for (const { link } of this.#peers.values()) link.start();
+      for (const { messageLink } of this.#peers.values()) messageLink.start();
     });
   }
 
@@ -162,7 +162,7 @@ export class TcpTransport implements Transport {
     for (const peer of peers) {
       const known = this.#peers.get(peer.id);
       if (known === undefined) this.#startPeer(peer.id, addressesOf(peer));
-      else known.learn(addressesOf(peer));
+      else known.updateAddresses(addressesOf(peer));
     }
     for (const id of retired) {
       if (previousMembers.has(id) || this.#peers.has(id)) this.#dropAfterGrace(id);
@@ -181,16 +181,16 @@ export class TcpTransport implements Transport {
    */
   setFaults(rules: readonly LinkFault[]): void {
     const previouslyCutOff = new Set([...this.#peers.keys()].filter((id) => this.isCutOff(id)));
-    this.#faults.set(rules);
+    this.#faults.setRules(rules);
     for (const [id, peer] of this.#peers) {
       const isHealed = previouslyCutOff.has(id) && !this.isCutOff(id);
       for (const link of peer.links) {
         link.setCut(this.#cutDirections(id));
-        if (isHealed) link.wake();
+        if (isHealed) link.skipBackoff();
       }
     }
     for (const connection of this.#inbound.connections) this.#applyCuts(connection);
-    this.#faults.release();
+    this.#faults.flushDelayed();
   }
 
   /** Whether an injected fault prevents connections to and from `peer`. */
@@ -200,17 +200,17 @@ export class TcpTransport implements Transport {
   }
 
   send(to: NodeId, original: RaftMessage): void {
-    const message = this.#filtered(original, to);
+    const message = this.#filterOutbound(original, to);
     if (message === null) return;
-    if (this.#faults.isEmpty) this.#peers.get(to)?.link.send(message);
-    else this.#faults.apply(to, "to", () => this.#peers.get(to)?.link.send(message));
+    if (this.#faults.isPassThrough) this.#peers.get(to)?.messageLink.send(message);
+    else this.#faults.apply(to, "to", () => this.#peers.get(to)?.messageLink.send(message));
   }
 
   /** Uses a separate bounded queue, and drops the message if that is full. */
   sendBulk(to: NodeId, original: RaftMessage): void {
-    const message = this.#filtered(original, to);
+    const message = this.#filterOutbound(original, to);
     if (message === null) return;
-    if (this.#faults.isEmpty) this.#peers.get(to)?.sendBulk(message);
+    if (this.#faults.isPassThrough) this.#peers.get(to)?.sendBulk(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
   }
 
@@ -255,7 +255,7 @@ export class TcpTransport implements Transport {
     const { remoteHello } = connection;
     const id = remoteHello.from;
     this.#inbound.add(connection);
-    if (this.answerOf(id)?.bootId === remoteHello.bootId) this.#inbound.noteReached(id);
+    if (this.answerOf(id)?.bootId === remoteHello.bootId) this.#inbound.noteDialSucceeded(id);
     this.#applyCuts(connection);
     if (!this.#closed) {
       (this.#peers.get(id) ?? this.#startPeer(id, NO_ADDRESSES)).onAdmitted(remoteHello);
@@ -278,7 +278,7 @@ export class TcpTransport implements Transport {
    * and closes those that are now rejected.
    */
   recheck(validate: (hello: Hello) => HelloRefused | null): void {
-    for (const link of this.#links()) link.recheck(validate);
+    for (const link of this.#links()) link.revalidateHello(validate);
     for (const { remoteHello } of this.#inbound.connections) {
       const refusal = validate(remoteHello);
       if (refusal !== null) this.#inbound.closeFrom(remoteHello.from, refusal.message);
@@ -295,7 +295,7 @@ export class TcpTransport implements Transport {
    * connection.
    */
   answerOf(id: NodeId): Hello | null {
-    return this.#peers.get(id)?.link.remoteHello ?? null;
+    return this.#peers.get(id)?.messageLink.remoteHello ?? null;
   }
 
   /** The Hello that `id` sent when it dialed this node. Null if there is no inbound connection. */
@@ -311,7 +311,7 @@ export class TcpTransport implements Transport {
   /** Whether every member has been reached, or has been dialed in vain at all its addresses. */
   get hasTriedAll(): boolean {
     return [...this.#members].every(
-      (id) => this.#peers.get(id)?.link.hasFinishedFirstDial !== false,
+      (id) => this.#peers.get(id)?.messageLink.hasFinishedFirstDial !== false,
     );
   }
 
@@ -319,13 +319,13 @@ export class TcpTransport implements Transport {
    * The state of the link to `id`. A node that runs on a copied or outdated data directory is
    * banned from Raft. If the peer refuses only because it is banned itself, no refusal is reported
    * here, since the peer's status shows that.
-   * @param exclusion The refusal that banned this node, if any. It is reported in place of the
+   * @param ownBan The refusal that banned this node, if any. It is reported in place of the
    * link's own refusal.
    */
-  contact(id: NodeId, exclusion: HelloRefused | null = null): PeerContact {
-    const link = this.#peers.get(id)?.link;
+  contact(id: NodeId, ownBan: HelloRefused | null = null): PeerContact {
+    const link = this.#peers.get(id)?.messageLink;
     const lastMs = this.#lastContactMs.get(id);
-    const refusal = exclusion ?? link?.refusal ?? null;
+    const refusal = ownBan ?? link?.refusal ?? null;
     return {
       connected: link?.isConnected ?? false,
       address: link?.address ?? null,
@@ -337,7 +337,7 @@ export class TcpTransport implements Transport {
     };
   }
 
-  #filtered(message: RaftMessage, to: NodeId): RaftMessage | null {
+  #filterOutbound(message: RaftMessage, to: NodeId): RaftMessage | null {
     const { filter } = this.#options;
     return filter === undefined ? message : filter.outbound(message, to);
   }
@@ -357,7 +357,7 @@ export class TcpTransport implements Transport {
 
   #startPeer(id: NodeId, addresses: PeerAddresses): Peer {
     const peer = this.#addPeer(id, addresses);
-    if (this.#isDialing) peer.link.start();
+    if (this.#isDialing) peer.messageLink.start();
     return peer;
   }
 
@@ -375,7 +375,7 @@ export class TcpTransport implements Transport {
       random,
       events: {
         onConnected: ({ remoteAddress }) => {
-          this.#inbound.noteReached(id);
+          this.#inbound.noteDialSucceeded(id);
           this.#handlers?.onPeerConnected(id);
           const { preferredAddress } = peer;
           if (preferredAddress !== null && preferredAddress !== remoteAddress) {
@@ -390,7 +390,7 @@ export class TcpTransport implements Transport {
           }
         },
         onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
-        onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),
+        onHandshakeRejected: (refusal, byPeer) => onRefused(id, refusal, byPeer),
       },
       dialer: this.#options.dialer ?? createDialer({ stack: this.#options.stack ?? systemStack }),
     });
@@ -424,12 +424,12 @@ export class TcpTransport implements Transport {
       );
       return;
     }
-    if (this.#latency === null) this.#arrive(id, message, handlers);
-    else this.#latency.apply(id, "from", () => this.#arrive(id, message, handlers));
+    if (this.#latency === null) this.#deliverThroughFaults(id, message, handlers);
+    else this.#latency.apply(id, "from", () => this.#deliverThroughFaults(id, message, handlers));
   }
 
-  #arrive(id: NodeId, message: RaftMessage, handlers: TransportHandlers): void {
-    if (this.#faults.isEmpty) this.#deliver(id, message, handlers);
+  #deliverThroughFaults(id: NodeId, message: RaftMessage, handlers: TransportHandlers): void {
+    if (this.#faults.isPassThrough) this.#deliver(id, message, handlers);
     else this.#faults.apply(id, "from", () => this.#deliver(id, message, handlers));
   }
 

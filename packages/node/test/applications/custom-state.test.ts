@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "./scene.ts";
-import { classifyState } from "../../../client/src/backup/majority-state.ts";
+import { compareStateWithMajority } from "../../../client/src/backup/majority-state.ts";
 
 const STATELESS = { save: () => new Uint8Array(1), load: () => undefined };
 
@@ -9,7 +9,7 @@ test("apply: no reply is lost when a burst of replies exceeds the node's memory 
   const { endpoints } = await scene.cluster({
     hosts: ["n1"],
     budgetBytes: 32 * 2 ** 20,
-    applicationOf: () => ({ ...STATELESS, apply: () => reply }),
+    createApplication: () => ({ ...STATELESS, apply: () => reply }),
   });
   const { client } = scene.program("user", { endpoints, timeoutMs: 60_000 });
   // The node does not expect the first burst's reply size. For the second, it reserves memory.
@@ -25,7 +25,7 @@ test("apply: no reply is lost when a burst of replies exceeds the node's memory 
 test("backup: saves the majority's state if one member has diverged", async (scene) => {
   let created = 0;
   const cluster = await scene.cluster({
-    applicationOf: () => {
+    createApplication: () => {
       const state = created++ === 0 ? "wrong" : "right";
       return { ...STATELESS, apply: (command: Uint8Array) => command, hash: () => state };
     },
@@ -55,7 +55,7 @@ test("backup: saves the majority's state if one member has diverged", async (sce
     revision: at,
   }));
   assert.deepEqual(
-    busy.map((one) => classifyState(one, busy)),
+    busy.map((one) => compareStateWithMajority(one, busy)),
     ["outvoted", "disputed", "disputed"],
   );
   cluster.servers[2]?.crash();

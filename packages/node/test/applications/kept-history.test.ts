@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { test } from "./scene.ts";
 
 const VALUE = "x".repeat(2000);
 
 test("history: deleted values stay readable at old revisions until new keys need the space", async (scene) => {
-  const cluster = await scene.cluster({ storeLimits: { ...STORE_LIMITS, maxBytes: 100_000 } });
+  const cluster = await scene.cluster({
+    storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: 100_000 },
+  });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const fill = (prefix: string): Promise<unknown> =>
     scene.until(Promise.all(Array.from({ length: 30 }, (_, at) => client.put(prefix + at, VALUE))));

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { compare, op, type QuorateClient } from "@quorate/client/lib";
 import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import type { ServingNode } from "../../../sim/src/machine/node-settings.ts";
 import { type Scene, test } from "./scene.ts";
 
 const KEYS = 30_000;
 const FOLDER = { prefix: "dir/" };
 
-async function filledCluster(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
+async function filledCluster(scene: Scene, maxBytes = DEFAULT_STORE_LIMITS.maxBytes) {
   const stores: KvStateMachine[] = [];
   const processes: ServingNode["process"][] = [];
   const onServing = ({ assembly, process }: ServingNode): void => {
@@ -17,7 +17,7 @@ async function filledCluster(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
   };
   const cluster = await scene.cluster({
     etcd: { sessionTtlMs: 60_000, onServing },
-    storeLimits: { ...STORE_LIMITS, maxBytes, maxTxnOps: 10_000 },
+    storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes, maxTxnOps: 10_000 },
   });
   const clientOf = (name: string): QuorateClient =>
     scene.program(name, { endpoints: cluster.endpoints, timeoutMs: 30_000 }).client;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { KeySpace, LeadOptions, Leading, RequestError } from "@quorate/client/lib";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { simCertificate } from "../../../sim/src/network/sim-tls.ts";
 import { OUTAGES } from "./outage-kinds.ts";
 import { type Scene, test } from "./scene.ts";
@@ -223,7 +223,7 @@ test("client.lead: reports an outage through onError, and becomes leader once th
 test("client.lead: passes a 'storageFull' error to onError when the store is full", async (scene) => {
   const { endpoints } = await scene.cluster({
     hosts: ["n1"],
-    storeLimits: { ...STORE_LIMITS, maxBytes: 1000 },
+    storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: 1000 },
   });
   const { client } = scene.program("a", { endpoints });
   await scene.until(client.put("large", "x".repeat(2000)));

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { checkBusyHolder } from "../../../sim/src/applications/busy-holder.ts";
+import { checkBusyLockHolder } from "../../../sim/src/applications/busy-holder.ts";
 import { test } from "./scene.ts";
 
 for (const round of [1, 2, 3]) {
   test(`lock: a holder that blocks its event loop keeps the lock through a failover (run ${round})`, async (scene) => {
     const cluster = await scene.cluster();
-    await checkBusyHolder(scene, cluster, (endpoints) => scene.program("busy", { endpoints }));
+    await checkBusyLockHolder(scene, cluster, (endpoints) => scene.program("busy", { endpoints }));
   });
 }
 
@@ -13,7 +13,7 @@ test("lock: a holder keeps the lock even if each event loop turn takes a third o
   const cluster = await scene.cluster();
   const holder = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
-  holder.blockLoop(14_900);
+  holder.blockEventLoop(14_900);
   await scene.runFor(150_000);
   assert.equal(lock.signal.reason, undefined);
 });
@@ -89,7 +89,7 @@ test("lock: a holder with a very slow event loop still reconnects and keeps the 
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
-  holder.blockLoop(1500);
+  holder.blockEventLoop(1500);
   cluster.stop();
   await scene.start(cluster);
   await scene.runFor(90_000);

@@ -42,7 +42,7 @@ async function start(scene: Scene, settings: Partial<NodeSettings> = {}) {
   const counters = new Map(cluster.servers.map((node) => [node, new Counter()]));
   const counterAt = (node: SimNode): Counter => counters.get(node) ?? assert.fail();
   for (const node of cluster.servers) {
-    const own = { applicationOf: () => counterAt(node), device: new SimDevice() };
+    const own = { createApplication: () => counterAt(node), device: new SimDevice() };
     node.settings = { ...node.settings, ...settings, ...own };
   }
   await scene.start(cluster);
@@ -175,7 +175,7 @@ test("a long-polling query is not re-evaluated for unrelated writes, and returns
 test("when a long-polling query is aborted or the client closes, the node frees the query's memory", async (scene) => {
   const { leader, counterAt, connect, query, add } = await start(scene);
   await add();
-  const usedBytes = leader.serving?.budget.usedBytes;
+  const usedBytes = leader.servingNode?.budget.usedBytes;
   const abort = new AbortController();
   const other = connect("other");
   const ended = [
@@ -186,7 +186,7 @@ test("when a long-polling query is aborted or the client closes, the node frees 
   abort.abort();
   await scene.until(Promise.all([...ended, other.client.close()]));
   await scene.runFor(100);
-  assert.equal(leader.serving?.budget.usedBytes, usedBytes);
+  assert.equal(leader.servingNode?.budget.usedBytes, usedBytes);
   const { evaluations } = counterAt(leader);
   await add();
   assert.equal(counterAt(leader).evaluations, evaluations);
@@ -241,7 +241,7 @@ test("when long-polling queries exceed the node's memory budget, memory stays bo
   await scene.runFor(500);
   const late = wait(2);
   await scene.runFor(200);
-  const usedBytes = leader.serving?.budget.usedBytes ?? 0;
+  const usedBytes = leader.servingNode?.budget.usedBytes ?? 0;
   assert.ok(usedBytes > budgetBytes / 4 && usedBytes < budgetBytes, `${usedBytes} bytes`);
   await add();
   assert.equal((await scene.until(late))?.[0], 2);

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import type { KeySpace, RevertOptions, RevertPreview } from "@quorate/client/lib";
 import { ALL_KEYS, op } from "@quorate/client/lib";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import { simCertificate } from "../../../sim/src/network/sim-tls.ts";
@@ -113,47 +113,43 @@ revertTest(
   },
 );
 
-revertTest(
-  "a revert skips lock keys and keys whose leases have ended",
-  {},
-  async ({ client }) => {
-    const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
-    const [live, ended, ending] = [await grant("a1"), await grant("a2"), await grant("a3")];
-    for (const lease of [live, ended, ending]) {
-      await client.put(`app/of-${lease.id}`, "", { lease });
-    }
-    await client.put("app/lock/a1", "", { lease: live });
-    const { revision: toRevision } = await client.put("app/plain", "");
-    // The holder keeps its lease, so only the key's name shows that it must not come back.
-    await client.deleteRange(APP);
-    await ended.revoke();
-    await client.put("app/lock/a4", "", { lease: await grant("a4") });
-    const held = await client.lock("app/mutex");
+revertTest("a revert skips lock keys and keys whose leases have ended", {}, async ({ client }) => {
+  const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
+  const [live, ended, ending] = [await grant("a1"), await grant("a2"), await grant("a3")];
+  for (const lease of [live, ended, ending]) {
+    await client.put(`app/of-${lease.id}`, "", { lease });
+  }
+  await client.put("app/lock/a1", "", { lease: live });
+  const { revision: toRevision } = await client.put("app/plain", "");
+  // The holder keeps its lease, so only the key's name shows that it must not come back.
+  await client.deleteRange(APP);
+  await ended.revoke();
+  await client.put("app/lock/a4", "", { lease: await grant("a4") });
+  const held = await client.lock("app/mutex");
 
-    // Inside this namespace, the keys do not look like those of a lock.
-    const within = await client.namespace("app/lock/").revert(ALL_KEYS, { toRevision });
-    assert.deepEqual([within.created, within.deleted, within.skipped], [0, 0, 2]);
-    const result = await client.revert(APP, {
-      toRevision,
-      confirm: async (preview) => {
-        const skips = [
-          "lock app/lock/a1",
-          "lock app/lock/a4",
-          `lock ${Buffer.from(held.key).toString()}`,
-          "leaseEnded app/of-a2",
-        ];
-        assert.deepEqual(linesOf(preview).slice(3), skips);
-        await ending.revoke();
-        return true;
-      },
-    });
-    assert.deepEqual([result.created, result.skipped, result.failed], [2, 5, 0]);
-    await held.release();
-    const { kvs } = await client.list(APP);
-    const found = kvs.map((record) => `${record.keyText()} ${record.lease}`);
-    assert.deepEqual(found, ["app/lock/a4 a4", "app/of-a1 a1", "app/plain null"]);
-  },
-);
+  // Inside this namespace, the keys do not look like those of a lock.
+  const within = await client.namespace("app/lock/").revert(ALL_KEYS, { toRevision });
+  assert.deepEqual([within.created, within.deleted, within.skipped], [0, 0, 2]);
+  const result = await client.revert(APP, {
+    toRevision,
+    confirm: async (preview) => {
+      const skips = [
+        "lock app/lock/a1",
+        "lock app/lock/a4",
+        `lock ${Buffer.from(held.key).toString()}`,
+        "leaseEnded app/of-a2",
+      ];
+      assert.deepEqual(linesOf(preview).slice(3), skips);
+      await ending.revoke();
+      return true;
+    },
+  });
+  assert.deepEqual([result.created, result.skipped, result.failed], [2, 5, 0]);
+  await held.release();
+  const { kvs } = await client.list(APP);
+  const found = kvs.map((record) => `${record.keyText()} ${record.lease}`);
+  assert.deepEqual(found, ["app/lock/a4 a4", "app/of-a1 a1", "app/plain null"]);
+});
 
 revertTest(
   "reverting keys to an earlier revision skips keys that are now attached to a different lease",
@@ -221,7 +217,7 @@ revertTest(
   },
 );
 
-const SMALL = { ...ONE_NODE, storeLimits: { ...STORE_LIMITS, maxBytes: 1_000_000 } };
+const SMALL = { ...ONE_NODE, storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: 1_000_000 } };
 
 revertTest(
   "reverting keys finishes even if its own writes cause the target revision to be compacted",

@@ -13,7 +13,7 @@ async function setUp(scene: Scene) {
   async function rollBack(act: () => Promise<unknown>) {
     await scene.runFor(200);
     const disks = cluster.snapshotDisks();
-    const held = scene.streams.hold("app");
+    const held = scene.streams.holdConnections("app");
     await scene.until(act());
     await scene.runFor(100);
     cluster.restore(disks);
@@ -70,7 +70,7 @@ test("the client resends a write if the cluster is rolled back before the acknow
   cluster.leader?.stallDisk(50);
   const put = client.put("k", "2", { timeoutMs: 20_000 });
   await scene.runFor(20);
-  const held = scene.streams.hold("app");
+  const held = scene.streams.holdConnections("app");
   await scene.runFor(100);
   assert.equal(cluster.lineage.revision, 2);
   cluster.restore(disks);

@@ -10,7 +10,7 @@ const KIB = 1024;
 const SMALL = { budgetBytes: 4096 * KIB };
 
 function budgetsOf({ servers }: Deployment): MemoryBudget[] {
-  return servers.map(({ serving }) => serving?.budget ?? assert.fail("a node is down"));
+  return servers.map(({ servingNode }) => servingNode?.budget ?? assert.fail("a node is down"));
 }
 
 /** Fills every node's budget with pending requests of `host`. Returns a function that frees them. */
@@ -132,7 +132,7 @@ test("when one host has filled a node's connection limit, Raft peers and other h
   );
   for (const hog of hogs) hog.watch("k").opened.catch(() => undefined);
   await scene.runFor(1000);
-  const held = full?.serving?.budget.users.users.get("host hog")?.holders.size;
+  const held = full?.servingNode?.budget.users.users.get("host hog")?.accounts.size;
   assert.equal(held, SIM_CONNECTIONS_MAX);
   peer?.crash(true);
   peer?.start();

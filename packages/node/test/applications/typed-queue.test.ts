@@ -12,7 +12,7 @@ const jobQueue = defineApplication({ waiting: [] as number[] })
   .query("next", ({ waiting }) => waiting[0]);
 
 test("job queue state machine: with 50 waiting workers, each job is taken exactly once despite a leader crash", async (scene) => {
-  const cluster = await scene.cluster({ applicationOf: jobQueue });
+  const cluster = await scene.cluster({ createApplication: jobQueue });
   const connect = (name: string) =>
     scene
       .program(name, { endpoints: cluster.endpoints, timeoutMs: 30_000 })
@@ -50,7 +50,7 @@ test("job queue state machine: with 50 waiting workers, each job is taken exactl
 });
 
 test("job queue state machine: a refused or invalid call fails without affecting later calls", async (scene) => {
-  const cluster = await scene.cluster({ applicationOf: jobQueue });
+  const cluster = await scene.cluster({ createApplication: jobQueue });
   const { client } = scene.program("producer", { endpoints: cluster.endpoints });
   const queue = client.application<typeof jobQueue>();
   const invalid = { code: "invalid", outcome: "notApplied" };
@@ -80,7 +80,7 @@ test("job queue state machine: a refused or invalid call fails without affecting
 });
 
 test("job queue state machine: when a call fails, the error's stack trace includes the caller", async (scene) => {
-  const cluster = await scene.cluster({ applicationOf: jobQueue });
+  const cluster = await scene.cluster({ createApplication: jobQueue });
   const { client } = scene.program("producer", { endpoints: cluster.endpoints });
   const queue = client.application();
   const options = { timeoutMs: null, signal: undefined };

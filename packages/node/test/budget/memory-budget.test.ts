@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
-import type { Account, Reservation, Shortfall } from "../../src/budget/account.ts";
+import type { Account, Reservation, MemoryRefusal } from "../../src/budget/account.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { WAIT_MAX_MS } from "../../src/budget/pool.ts";
 import type { Owner, MemoryUse } from "../../src/budget/shares.ts";
-import { USES } from "../../src/budget/shares.ts";
+import { MEMORY_USES } from "../../src/budget/shares.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const KIB = 1024;
@@ -34,7 +34,7 @@ function setUp() {
 }
 
 function wait(account: Account, use: MemoryUse, bytes: number) {
-  const result: { outcome?: Shortfall | null; reservation: Reservation } = {
+  const result: { outcome?: MemoryRefusal | null; reservation: Reservation } = {
     reservation: account.reserve(use, bytes, (outcome) => (result.outcome = outcome)),
   };
   return result;
@@ -168,7 +168,12 @@ test("under a random workload the memory budget is not exceeded, every waiter ge
       const [account, action, claim] = [pick(accounts), random.below(20), pick(claims)];
       const bytes = 2 ** random.between(6, 24);
       if (action < 9) {
-        const reservation = account.reserve(pick(USES), bytes, () => added.replies++, action === 0);
+        const reservation = account.reserve(
+          pick(MEMORY_USES),
+          bytes,
+          () => added.replies++,
+          action === 0,
+        );
         const added = { reservation, replies: 0, expected: reservation.isGranted ? 0 : 1 };
         claims.push(added);
       } else if (action < 13 && claim !== undefined) {
@@ -176,7 +181,7 @@ test("under a random workload the memory budget is not exceeded, every waiter ge
         claim.expected = Math.min(claim.expected, claim.replies);
       } else if (action === 13) claim?.reservation.resize(bytes, "replies");
       else if (action === 14) account.tryCharge("watches", bytes);
-      else if (action === 15) account.assign(owner());
+      else if (action === 15) account.changeOwner(owner());
       else if (action === 16) account.close();
       else clock.pass(random.below(700));
       for (const { usage, capacityBytes } of [budget.users, budget.strangers]) {

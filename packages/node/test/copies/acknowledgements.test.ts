@@ -21,7 +21,7 @@ import { viewOf } from "../model/checkers/view-of.ts";
 function lossAfter(messages: readonly RaftMessage[], now: Partial<Standing>): string {
   const seen = new Acknowledgements("n1", () => null);
   const own = viewOf({ currentTerm: 3, commitIndex: 8 });
-  for (const message of messages) seen.note("n2", message, own);
+  for (const message of messages) seen.recordMessage("n2", message, own);
   return (
     describeLoss(seen.get("n2"), { term: 3, votedFor: null, lastIndex: 0, ...now }) ?? "nothing"
   );
@@ -71,18 +71,18 @@ test("a running node leaves Raft for good once it learns that it has lost acknow
   const view = { currentTerm: 3, lastLogIndex: 5 };
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
   const node = restarted(view, rows);
-  node.checkReply(clientHello({ acknowledged }));
-  assert.ok(node.isAllowed);
-  node.checkReply(clientHello({ acknowledged: { ...acknowledged, lastIndex: 6 } }));
-  assert.equal(node.outbound(requestVote("n2", 4)), null);
+  node.excludeSelfIfDataLost(clientHello({ acknowledged }));
+  assert.ok(node.mayExchangeMessages);
+  node.excludeSelfIfDataLost(clientHello({ acknowledged: { ...acknowledged, lastIndex: 6 } }));
+  assert.equal(node.prepareOutbound(requestVote("n2", 4)), null);
   assert.match(restarted(view, rows).exclusion?.message ?? "", /acknowledged entry 6/u);
 });
 
 test("a node does not mistake known log damage for a disk rollback", () => {
   const node = restarted({ currentTerm: 3, lastLogIndex: 2, voteFloor: { index: 5, term: 3 } });
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
-  node.checkReply(clientHello({ acknowledged }));
-  assert.ok(node.isAllowed);
+  node.excludeSelfIfDataLost(clientHello({ acknowledged }));
+  assert.ok(node.mayExchangeMessages);
 });
 
 test("fork detection: two diverged nodes both detect the fork at the same revision", () => {

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
-import { SETTLE_MS } from "../../../sim/src/copies/copy-faults.ts";
-import { CopySite, installImage } from "../../../sim/src/copies/copy-site.ts";
+import { BOOT_NUMBER_SETTLE_MS } from "../../../sim/src/copies/copy-faults.ts";
+import { CopiedDiskSite, installImage } from "../../../sim/src/copies/copied-disk-site.ts";
 import { simAddress } from "../../../sim/src/network/sim-fabric.ts";
 
-async function startSite(t: TestContext, size: number): Promise<CopySite> {
-  const site = new CopySite(1, size);
+async function startSite(t: TestContext, size: number): Promise<CopiedDiskSite> {
+  const site = new CopiedDiskSite(1, size);
   site.testbed.promises.start();
   t.after(() => site.testbed.promises.stop());
   site.startAll();
   await site.initAndWait();
-  await site.write(1);
-  await site.testbed.runFor(SETTLE_MS);
+  await site.writeNewKeys(1);
+  await site.testbed.runFor(BOOT_NUMBER_SETTLE_MS);
   return site;
 }
 
@@ -40,7 +40,7 @@ test("a node steps down permanently if its disk is rolled back to when it was th
   heal();
   await site.until("it is excluded", () => typeof first.status()?.exclusion === "string");
   assert.equal(first.status()?.role, "follower");
-  await site.testbed.runFor(SETTLE_MS);
+  await site.testbed.runFor(BOOT_NUMBER_SETTLE_MS);
 
   site.partition(first, others);
   await site.restart(first);
@@ -54,7 +54,7 @@ test("when both followers' disks are rolled back, the followers are banned from 
   const site = await startSite(t, 3);
   const { leadingHost: leader } = site;
   const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));
-  await site.write(2);
+  await site.writeNewKeys(2);
   for (const { host, image } of images) installImage(host, image);
   site.startAll();
   await site.testbed.runFor(10_000);
@@ -77,6 +77,6 @@ test("fork detection: a restarted node's first handshake reports its last commit
   for (const follower of site.peersOf(leader)) {
     await site.restart(follower);
     await site.untilHealthy();
-    assert.equal(leader.serving?.assembly.transport.callOf(follower.id)?.revision, 1);
+    assert.equal(leader.servingNode?.assembly.transport.callOf(follower.id)?.revision, 1);
   }
 });

@@ -9,7 +9,7 @@ import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { TURN_WORK } from "../../src/ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../src/ports/work.ts";
 import { UNAPPLIED_MAX_BYTES } from "../../src/raft/append-entries.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
@@ -109,7 +109,10 @@ test("RaftDriver: yields to the event loop while applying entries that scan many
   while (driver.lastApplied < commitIndex) {
     const { work } = machine;
     bench.scheduler.runNext();
-    assert.ok(machine.work - work < 1.5 * TURN_WORK, `${machine.work - work} in one iteration`);
+    assert.ok(
+      machine.work - work < 1.5 * WORK_BUDGET_PER_TURN,
+      `${machine.work - work} in one iteration`,
+    );
     assert.equal(driver.view().lastApplied, driver.lastApplied);
     if (machine.work > work) turns += 1;
   }
@@ -128,7 +131,7 @@ test("RaftDriver: a slow follower's backlog of unapplied entries stays bounded",
   const slowId = leaderId === "n1" ? "n2" : "n1";
   const slow = cluster.life(slowId);
   cluster.turnUs = (id) => (id === slowId ? 1000 : 0);
-  const pace = { work: 0, prepare: () => (pace.work += TURN_WORK) > 0 };
+  const pace = { work: 0, prepare: () => (pace.work += WORK_BUDGET_PER_TURN) > 0 };
   Object.defineProperty(slow.machine, "work", { get: () => pace.work });
   Object.assign(slow.machine, { prepare: () => pace.prepare() });
   const { currentTerm } = leader.view();
@@ -171,7 +174,7 @@ test("EntryApplier: expiring many leases in steps gives the same state as expiri
   applyAll(applier, parts, LEASED);
   const turns = applyAll(applier, parts, EXPIRY);
   for (const entry of EXPIRY) whole.apply(entry);
-  assert.ok(Math.max(...turns) < 1.5 * TURN_WORK && revisions.length > 3, turns.join());
+  assert.ok(Math.max(...turns) < 1.5 * WORK_BUDGET_PER_TURN && revisions.length > 3, turns.join());
   assert.ok(whole.leaseCount > 0 && whole.leaseCount < KEYS / 2 && !parts.isMidEntry);
   assert.equal(parts.stateHash(), whole.stateHash());
   const keysOf = (machine: KvStateMachine): string[] =>

@@ -127,7 +127,7 @@ test("an idle node's trace records postponed timer ticks without distorting thei
   nodes = trio.nodes;
   trio.runFor(2000);
   for (const trace of traces) {
-    const { rows } = JSON.parse(Buffer.from(trace.whole()).toString()) as TraceLine;
+    const { rows } = JSON.parse(Buffer.from(trace.encodeAllPages()).toString()) as TraceLine;
     let ticks = 0;
     for (const [at, [kind]] of rows.entries()) {
       if (kind !== "tick") continue;

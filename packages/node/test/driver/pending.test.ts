@@ -38,7 +38,7 @@ test("PendingProposals: a proposal resolves with its result when its entry is ap
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   propose("b", 5, 2);
-  pending.applied({ index: 4, term: 2 }, "result", "n1");
+  pending.onCommandApplied({ index: 4, term: 2 }, "result", "n1");
   assert.deepEqual(
     [...outcomes],
     [["a", { kind: "applied", index: 4, term: 2, result: "result" }]],
@@ -51,8 +51,8 @@ test("PendingProposals: a proposal is dropped when an entry of another term is a
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   propose("b", 5, 2);
-  pending.applied({ index: 4, term: 3 }, "of another", "n2");
-  pending.dropped(5, "n2");
+  pending.onCommandApplied({ index: 4, term: 3 }, "of another", "n2");
+  pending.onNonCommandCommitted(5, "n2");
   const dropped = { kind: "notApplied", code: "proposalDropped", leaderId: "n2" };
   assert.deepEqual(
     [...outcomes],
@@ -69,7 +69,7 @@ test("PendingProposals: after leadership is lost, an undecided proposal times ou
   propose("decided", 4, 2);
   propose("undecided", 5, 2);
   pending.noteLeadership(null, 100);
-  pending.applied({ index: 4, term: 2 }, "result", "n2");
+  pending.onCommandApplied({ index: 4, term: 2 }, "result", "n2");
   pending.expire(100 + TIMEOUT_TICKS - 1, "n2");
   assert.deepEqual([...outcomes.keys()], ["decided"]);
   pending.expire(100 + TIMEOUT_TICKS, "n2");
@@ -110,7 +110,7 @@ test("PendingProposals: when an installed snapshot covers a proposal's index, th
   const { pending, outcomes, propose } = proposals();
   propose("below", 4, 2);
   propose("above", 6, 2);
-  pending.overtaken(5, "n2");
+  pending.onSnapshotInstalled(5, "n2");
   assert.deepEqual(
     [...outcomes],
     [["below", { kind: "unknown", code: "leadershipLost", leaderId: "n2" }]],

@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 const LOG_MAX_MIB = 2 + 41 + 41 + 33 + 9 + 4;
 
 function isLogFull({ logGrowth }: { logGrowth: LogGrowth | null }): boolean {
-  return logGrowth !== null && logGrowth.appliedBytes >= logGrowth.releasedBytes;
+  return logGrowth !== null && logGrowth.appliedBytes >= logGrowth.allowedSoFarBytes;
 }
 
 for (const slowCount of [1, 2, 3]) {

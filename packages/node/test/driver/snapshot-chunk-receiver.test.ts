@@ -31,12 +31,12 @@ class IntakeFixture {
     },
     onDamaged: (from) => this.answers.push(`${from} sent rubbish`),
     stateMachine: {},
-    room: {
+    diskSpace: {
       tryReceive: () => this.hasRoom,
       tryTake: assert.fail,
       ranOut: assert.fail,
       keepsTrailing: true,
-      expectedBytes: 0,
+      expectedSnapshotBytes: 0,
     },
     onRejected: (_from, _name, reason) => assert.fail(reason),
   });
@@ -125,7 +125,7 @@ test("SnapshotChunkReceiver: no new transfer starts until the received snapshot 
   scene.take(newer);
   assert.equal(scene.calls.length, 0);
   assert.equal(scene.files.count, 1);
-  scene.intake.installed();
+  scene.intake.onInstalled();
   scene.take(newer);
   assert.equal(scene.calls.length, 1);
 });
@@ -185,9 +185,9 @@ test("SnapshotChunkReceiver: a chunk whose offset, size and done flag are incons
 test("SnapshotChunkReceiver: a transfer is abandoned once the commit index reaches the snapshot's index", () => {
   const scene = new IntakeFixture();
   scene.take(piece(0));
-  scene.intake.committed(39);
+  scene.intake.abandonIfCommitted(39);
   assert.notEqual(scene.intake.progress, null);
-  scene.intake.committed(40);
+  scene.intake.abandonIfCommitted(40);
   assert.equal(scene.intake.progress, null);
   scene.endCalls();
   assert.equal(scene.files.count, 0);
@@ -209,7 +209,7 @@ test("SnapshotChunkReceiver: discards a snapshot that becomes obsolete while it 
     scene.take(piece(offset));
     scene.endCall();
   }
-  scene.intake.committed(40);
+  scene.intake.abandonIfCommitted(40);
   scene.endCall();
   assert.deepEqual([scene.received, scene.files.count], [[], 0]);
 });

@@ -35,12 +35,12 @@ class TakerFixture {
         later: (done) => this.calls.push(done),
       }),
       stateMachine: this.machine,
-      room: {
+      diskSpace: {
         tryTake: () => this.hasRoom,
         tryReceive: () => false,
         ranOut: assert.fail,
         keepsTrailing: true,
-        expectedBytes: 0,
+        expectedSnapshotBytes: 0,
       },
       clock: this.clock,
       random: { below: (exclusiveMax) => exclusiveMax - 1 },
@@ -62,7 +62,7 @@ class TakerFixture {
   }
 
   apply(index: number, bytes: number): void {
-    this.taker.applied({ index, term: 1, kind: "command", data: Buffer.alloc(bytes) });
+    this.taker.onEntryApplied({ index, term: 1, kind: "command", data: Buffer.alloc(bytes) });
     this.taker.onBatchApplied();
     this.taker.startIfDue();
   }

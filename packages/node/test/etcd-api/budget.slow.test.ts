@@ -14,7 +14,7 @@ import { Code, EtcdClient, Message, METHODS } from "@quorate/wire/etcd";
 import { issueUserCertificate } from "@quorate/wire/pki";
 import { until } from "@quorate/testkit/eventually";
 import type { ApiConnection } from "../../src/api/etcd/transport/api-connection.ts";
-import { WINDOWS } from "../../src/api/etcd/transport/limits.ts";
+import { FLOW_CONTROL_WINDOWS } from "../../src/api/etcd/transport/limits.ts";
 import { LoginDeadlines } from "../../src/api/etcd/transport/login-deadlines.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { Usage } from "../../src/budget/shares.ts";
@@ -158,39 +158,33 @@ budgetTest("a user's request with too many elements is refused before it is deco
   assert.equal(await callStatus(session, "Txn", nested), "0");
 });
 
-budgetTest(
-  "etcd API: a cancelled call returns its memory to the user's budget",
-  async (t) => {
-    const session = await openSession(t, ANONYMOUS);
-    const holder = createClient(t);
-    await holder.call("Lock", { name: key });
-    const watch = rawCall(session, Watch.path, { token: tokens.alice }).resume();
-    watch.write(Buffer.concat(times(100, () => Watch.request.frame({ createRequest: { key } }))));
-    const lock = rawCall(session, Lock.path, { token: tokens.bob }).end(
-      Lock.request.frame({ name: key }),
-    );
-    const half = rawCall(session, Put.path, { token: tokens.bob });
-    half.write(prefixOf(MIB));
-    const keepAlives = rawCall(session, METHODS.LeaseKeepAlive.path, {
-      token: tokens.bob,
-    }).resume();
-    keepAlives.write(
-      Buffer.concat(times(100, () => METHODS.LeaseKeepAlive.request.frame({ id: "9" }))),
-    );
-    await until("the watches", () => server.status().watches === 102, 5);
-    await until("the request", () => (usageOf("user bob")?.requests ?? 0) > MIB, 5);
-    const [alice = assert.fail(), bob = assert.fail()] = [
-      usageOf("user alice"),
-      usageOf("user bob"),
-    ];
-    assert.ok(alice.watches > 200_000 && alice.waiters === 0 && alice.connections > 90_000);
-    assert.ok(bob.waiters > 16_000 && bob.watches === 0);
-    for (const call of [watch, lock, half, keepAlives]) call.destroy(new Error("cancelled"));
-    const { usage } = budget.users;
-    await until("the calls' memory", () => usage.total === usage.connections, 5);
-    assert.ok(bob.total < WINDOWS.wideBytes + 4096 && !session.destroyed);
-  },
-);
+budgetTest("etcd API: a cancelled call returns its memory to the user's budget", async (t) => {
+  const session = await openSession(t, ANONYMOUS);
+  const holder = createClient(t);
+  await holder.call("Lock", { name: key });
+  const watch = rawCall(session, Watch.path, { token: tokens.alice }).resume();
+  watch.write(Buffer.concat(times(100, () => Watch.request.frame({ createRequest: { key } }))));
+  const lock = rawCall(session, Lock.path, { token: tokens.bob }).end(
+    Lock.request.frame({ name: key }),
+  );
+  const half = rawCall(session, Put.path, { token: tokens.bob });
+  half.write(prefixOf(MIB));
+  const keepAlives = rawCall(session, METHODS.LeaseKeepAlive.path, {
+    token: tokens.bob,
+  }).resume();
+  keepAlives.write(
+    Buffer.concat(times(100, () => METHODS.LeaseKeepAlive.request.frame({ id: "9" }))),
+  );
+  await until("the watches", () => server.status().watches === 102, 5);
+  await until("the request", () => (usageOf("user bob")?.requests ?? 0) > MIB, 5);
+  const [alice = assert.fail(), bob = assert.fail()] = [usageOf("user alice"), usageOf("user bob")];
+  assert.ok(alice.watches > 200_000 && alice.waiters === 0 && alice.connections > 90_000);
+  assert.ok(bob.waiters > 16_000 && bob.watches === 0);
+  for (const call of [watch, lock, half, keepAlives]) call.destroy(new Error("cancelled"));
+  const { usage } = budget.users;
+  await until("the calls' memory", () => usage.total === usage.connections, 5);
+  assert.ok(bob.total < FLOW_CONTROL_WINDOWS.wideBytes + 4096 && !session.destroyed);
+});
 
 budgetTest(
   "a large gzip request counts against the memory budget until it is decompressed, even if the client disconnects",
@@ -280,7 +274,7 @@ budgetTest(
     const requests = Buffer.concat(
       times(6000, () => Watch.request.frame({ createRequest: { key } })),
     );
-    const charged = t.mock.method(budget.users, "add");
+    const charged = t.mock.method(budget.users, "addUsage");
     for (let count = 0; count < 16; count++) rawCall(session, Watch.path).write(requests);
     const { usage, capacityBytes } = budget.strangers;
     await until("unread refusals", () => usage.replies > MIB && usage.requests > MIB / 2, 5);

@@ -6,7 +6,7 @@ import { FilterType } from "@quorate/wire/etcd";
 import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { CompactedDeletes, SPANS_MAX } from "../../src/kv/mvcc/compacted-deletes.ts";
 import { isInRange } from "../../src/kv/mvcc/key-range.ts";
-import { TURN_WORK } from "../../src/ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../src/ports/work.ts";
 import type { Watcher } from "../../src/service/watch/watch-hub.ts";
 import { bytes, readAll, restoreInto } from "../kv/store-under-test.ts";
 import { unconditional, inBatches, put, remove, times } from "../limits/operations.ts";
@@ -36,7 +36,7 @@ class CompactedStore extends WatchedStore {
 
   restart(): void {
     restoreInto(this.machine, readAll(this.machine.snapshot(), 200), 4096);
-    this.hub.restored();
+    this.hub.onSnapshotRestored();
   }
 
   /** Puts `count` keys that begin with `prefix`. */
@@ -155,7 +155,7 @@ test("Watch: a watch on a large range misses no change while it resumes after a 
   const watcher = store.watch("k/..k0", start);
   const { work } = store.machine;
   assert.equal(store.hub.next(watcher), null);
-  assert.ok(store.machine.work - work < TURN_WORK / 5);
+  assert.ok(store.machine.work - work < WORK_BUDGET_PER_TURN / 5);
   store.put("~busy");
   store.put("k/00000");
   const changed = store.machine.revision;
@@ -171,7 +171,7 @@ test("Watch: compaction does not force a lagging watch to rescan its key range",
   const workOf = (ranges: string[]): number => {
     const watchers = ranges.map((range) => store.watch(range, start));
     const { work } = store.machine;
-    for (let round = 0; watchers.some((one) => store.hub.standing(one) === "behind"); round++) {
+    for (let round = 0; watchers.some((one) => store.hub.syncState(one) === "behind"); round++) {
       assert.ok(round < 40, "the watches do not catch up");
       for (const watcher of watchers) assert.deepEqual(store.pull(watcher), []);
       const { revision } = store.machine;
@@ -222,7 +222,7 @@ test("compaction's summary of deleted keys does not cover unrelated key prefixes
     }
     assert.ok(deletes.spans.length <= SPANS_MAX);
     for (const idle of names.flatMap((name) => [`${quiet}${name}/idle`, `${quiet}${name}-idle`])) {
-      assert.deepEqual(deletes.within(bytes(`${idle}/`), bytes(`${idle}0`)), [], idle);
+      assert.deepEqual(deletes.spansOverlapping(bytes(`${idle}/`), bytes(`${idle}0`)), [], idle);
     }
   }
 });
@@ -344,7 +344,7 @@ test("Watch: resumed watches never silently miss an event when they share a rang
     }
     for (const watch of watches) {
       const { watcher, range, events } = watch;
-      while (events.at(-1) !== "compacted" && store.hub.standing(watcher) === "behind") {
+      while (events.at(-1) !== "compacted" && store.hub.syncState(watcher) === "behind") {
         pull(watch);
       }
       const expected = history.since(watcher.request.startRevision, range, watcher.request.noPut);

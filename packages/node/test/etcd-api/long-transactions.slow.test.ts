@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation } from "@quorate/wire";
 import { eventually } from "@quorate/testkit/eventually";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { unconditional, first, keyAt, put, read, times } from "../limits/operations.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
@@ -13,7 +13,7 @@ test("max-txn-ops: a reply too large for the client to decode becomes an error, 
     configure: (config) => ({
       ...config,
       electionTimeoutMs: 3000,
-      storeLimits: { ...STORE_LIMITS, maxTxnOps: 10_000 },
+      storeLimits: { ...DEFAULT_STORE_LIMITS, maxTxnOps: 10_000 },
     }),
   });
   const server = cluster.servers[0] ?? assert.fail();

@@ -14,7 +14,7 @@ test("etcd API: a require-leader stream survives a short election, but not a lon
       name,
       deadlineMs: null,
       requiresLeader: true,
-      isOpenEnded: name !== "Put",
+      mayRunIndefinitely: name !== "Put",
       end: () => {
         ended.push(name);
         calls.remove(call);
@@ -45,7 +45,9 @@ test("etcd API: a member ends its watches and refuses new ones when it stops app
   const ended: string[] = [];
   const isAdmitted = (name: MethodName, requiresLeader = false): boolean => {
     const end = ({ message }: Error): void => void ended.push(`${name} ${message}`);
-    return calls.add({ name, deadlineMs: null, requiresLeader, isOpenEnded: true, end }) === null;
+    return (
+      calls.add({ name, deadlineMs: null, requiresLeader, mayRunIndefinitely: true, end }) === null
+    );
   };
   assert.ok(isAdmitted("Watch") && isAdmitted("Watch", true) && isAdmitted("LeaseKeepAlive", true));
   calls.setStuck(true);

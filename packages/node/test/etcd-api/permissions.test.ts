@@ -204,7 +204,7 @@ test("the etcd API enforces user permissions", async (t) => {
   await t.test(
     "every etcd method except the health checks goes through the access policy",
     async (subtest) => {
-      subtest.mock.method(Policy.prototype, "judge", () => ({ code: "permissionDenied" }));
+      subtest.mock.method(Policy.prototype, "authorize", () => ({ code: "permissionDenied" }));
       for (const method of NAMES.filter((one) => !one.startsWith("Health"))) {
         assert.equal(await accessResult(admin, method), "permission denied", method);
       }

@@ -4,7 +4,10 @@ import { connect, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { mock, test } from "node:test";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import { DISCARD_MS, refuseGrpc } from "../../src/api/etcd/transport/calls/grpc-wire.ts";
+import {
+  REFUSED_REQUEST_DRAIN_MS,
+  refuseGrpc,
+} from "../../src/api/etcd/transport/calls/grpc-wire.ts";
 
 test("etcd port: when a call is rejected, the node drains the request body for a grace period before resetting the stream", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
@@ -20,6 +23,6 @@ test("etcd port: when a call is rejected, the node drains the request body for a
   assert.equal(stream.closed, false);
   call.write("late");
   assert.equal(String(await once(stream, "data")), "late");
-  mock.timers.tick(DISCARD_MS);
+  mock.timers.tick(REFUSED_REQUEST_DRAIN_MS);
   assert.equal(stream.closed, true);
 });

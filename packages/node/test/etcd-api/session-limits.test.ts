@@ -5,7 +5,10 @@ import { after, mock, test } from "node:test";
 import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { Code, EtcdClient, METHODS } from "@quorate/wire/etcd";
 import { HeldRequest } from "../../src/api/etcd/transport/calls/held-request.ts";
-import { LARGE_REQUESTS_MAX_BYTES, WINDOWS } from "../../src/api/etcd/transport/limits.ts";
+import {
+  LARGE_REQUESTS_MAX_BYTES,
+  FLOW_CONTROL_WINDOWS,
+} from "../../src/api/etcd/transport/limits.ts";
 import { SessionLimits } from "../../src/api/etcd/transport/session-limits.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { WAIT_MAX_MS } from "../../src/budget/pool.ts";
@@ -60,18 +63,21 @@ test("an enlarged HTTP/2 flow-control window counts against the memory budget un
   const [first, second] = [open(), open()];
   for (const { limits, account } of [first, first, second]) limits.noteLargeRequest(account);
   assert.deepEqual([first.sent.length, second.sent.length], [1, 0]);
-  assert.equal(budget.usedBytes, WINDOWS.wideBytes);
+  assert.equal(budget.usedBytes, FLOW_CONTROL_WINDOWS.wideBytes);
   expire();
-  assert.deepEqual([first.sent[1]?.initialWindowSize, budget.usedBytes], [WINDOWS.narrowBytes, 0]);
+  assert.deepEqual(
+    [first.sent[1]?.initialWindowSize, budget.usedBytes],
+    [FLOW_CONTROL_WINDOWS.narrowBytes, 0],
+  );
   second.limits.noteLargeRequest(second.account);
-  assert.equal(second.sent[0]?.initialWindowSize, WINDOWS.wideBytes);
+  assert.equal(second.sent[0]?.initialWindowSize, FLOW_CONTROL_WINDOWS.wideBytes);
 });
 
 test("an enlarged HTTP/2 flow-control window shrinks when a reply needs the memory", () => {
   const { limits, account, sent } = recordingSessions().open();
   limits.noteLargeRequest(account);
   assert.equal(account.reserve("replies", account.largestBytes, () => undefined).isGranted, true);
-  assert.equal(sent.at(-1)?.initialWindowSize, WINDOWS.narrowBytes);
+  assert.equal(sent.at(-1)?.initialWindowSize, FLOW_CONTROL_WINDOWS.narrowBytes);
 });
 
 test("the server adapts its HTTP/2 stream limit to long-lived calls without sending many SETTINGS frames", () => {
@@ -146,11 +152,11 @@ test("the server widens the HTTP/2 window after a large put, and narrows it when
   const untilWindow = (bytes: number): Promise<unknown> =>
     until(`a window of ${bytes}`, () => session.remoteSettings.initialWindowSize === bytes, 5);
   assert.equal(await put(session, MIB), "0");
-  await untilWindow(WINDOWS.wideBytes);
+  await untilWindow(FLOW_CONTROL_WINDOWS.wideBytes);
   // With wide windows, they would be twice the budget.
   const unfinished = Buffer.concat([prefixOf(MIB + 1), Buffer.alloc(MIB)]);
   for (let count = 0; count < 100; count++) rawCall(session, Put.path).write(unfinished);
-  await untilWindow(WINDOWS.narrowBytes);
+  await untilWindow(FLOW_CONTROL_WINDOWS.narrowBytes);
   assert.equal(await put(session, 1), "0");
 });
 

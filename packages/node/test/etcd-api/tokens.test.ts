@@ -113,7 +113,7 @@ test("an auth token survives a cluster key rotation, and becomes invalid when th
 });
 
 test("a cached auth token becomes invalid when the trusted CA expires", async () => {
-  const root = await issueTestCertificate({ name: "root", isCa: true, days: [-1, 1] });
+  const root = await issueTestCertificate({ name: "root", isCa: true, validityDays: [-1, 1] });
   const own = await issueTestCertificate({
     name: "n1",
     issuer: root,

@@ -4,8 +4,8 @@ import {
   LoginDeadlines,
   type UnauthenticatedConnection,
 } from "../../src/api/etcd/transport/login-deadlines.ts";
-import { OVERHEAD } from "../../src/api/etcd/transport/limits.ts";
-import { Overhead, OverheadPoll } from "../../src/api/etcd/transport/overhead.ts";
+import { OVERHEAD_LIMITS } from "../../src/api/etcd/transport/limits.ts";
+import { OverheadMeter, OverheadPoller } from "../../src/api/etcd/transport/overhead-meter.ts";
 import {
   type Job,
   type JobQueue,
@@ -160,7 +160,7 @@ test("at the limit of unauthenticated connections, a new connection evicts the l
 
 test("flood detection: a connection may send more protocol overhead as time passes and data flows", () => {
   const socket = { bytesRead: 0, bytesWritten: 0 };
-  const overhead = new Overhead(socket, 0);
+  const overhead = new OverheadMeter(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
   overhead.recordBodyBytes(2000);
   assert.equal(overhead.measureExcessBytes(0), 7000);
@@ -173,11 +173,11 @@ test("flood detection: a connection may send more protocol overhead as time pass
 
 test("flood detection: a user's connections are closed when their combined protocol overhead is too high", () => {
   const clock = new SimClock();
-  const poll = new OverheadPoll(clock, OVERHEAD.strangers);
+  const poll = new OverheadPoller(clock, OVERHEAD_LIMITS.strangers);
   const closed: string[] = [];
   const open = (name: string, userName: string): ((mib: number, bodyMib?: number) => void) => {
     const socket = { bytesRead: 0, bytesWritten: 0 };
-    const overhead = new Overhead(socket, clock.nowMs());
+    const overhead = new OverheadMeter(socket, clock.nowMs());
     const disconnect = (): void => {
       closed.push(name);
       poll.remove(connection);
@@ -185,7 +185,7 @@ test("flood detection: a user's connections are closed when their combined proto
     const connection = { overhead, userName, disconnect };
     poll.add(connection);
     return (mib, bodyMib = 0) => {
-      overhead.credit(OVERHEAD.creditMaxBytes);
+      overhead.addCredit(OVERHEAD_LIMITS.creditMaxBytes);
       overhead.recordBodyBytes(bodyMib * 2 ** 20);
       socket.bytesRead += (mib + bodyMib) * 2 ** 20;
     };
@@ -204,7 +204,7 @@ test("flood detection: a user's connections are closed when their combined proto
     loud(4);
     modest(1.5);
     other(4.5);
-    clock.pass(OVERHEAD.strangers.pollMs);
+    clock.pass(OVERHEAD_LIMITS.strangers.pollMs);
     assert.deepEqual(closed, expected);
   }
 });

@@ -60,8 +60,8 @@ export class WatchedStore extends SecuredStore {
 
   do(command: KvCommand): void {
     assert.notEqual(this.apply(ADMIN, command).kind, "refusal");
-    this.#service.access.applied();
-    this.hub.applied();
+    this.#service.access.notifyIfAccessChanged();
+    this.hub.onApplied();
   }
 
   put(key: string, value: Uint8Array = bytes("v")): void {

@@ -100,7 +100,7 @@ export class ModelAdapter implements StoreAdapter {
   apply(command: KvCommand, atMs: number): CommandOutcome {
     this.#index += 1;
     const entry = { index: this.#index, term: 1 };
-    this.#model.committed(entry, { ...command, clusterTimeMs: atMs, session: null }, true);
+    this.#model.applyCommitted(entry, { ...command, clusterTimeMs: atMs, session: null }, true);
     const { outcome } = this.#model.stateAt(this.#index);
     if (outcome === null || outcome.kind === "refused") return outcome ?? { kind: "done" };
     const { answer, ttls } = outcome.fields;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Operation } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
 import { toPlain } from "../../src/model/checkers/store-checker.ts";
-import { textOf } from "../../src/model/store/model-store.ts";
+import { toByteText } from "../../src/model/store/model-store.ts";
 import type { ModelTransactionAnswer } from "../../src/model/store/model-transaction.ts";
 import { DirectSender } from "../system/twice-sender.ts";
 import { branchesOf, keysOf, selectOptionsOf } from "./client-arguments.ts";
@@ -141,7 +141,7 @@ export class ServerAsEtcd {
         const grantedTtl = told.grantedTtlMs / 1000;
         // No time passes in the recording.
         const ttl = told.ttlMs === null ? -1 : grantedTtl;
-        return { id, ttl, grantedTtl, keys: told.keys.map(textOf) };
+        return { id, ttl, grantedTtl, keys: told.keys.map(toByteText) };
       }
     }
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AimedFault, Gate, LinkFault, RaftMessage, WeakLink } from "@quorate/wire";
-import { AimedFaults } from "../../src/faults/aimed-faults.ts";
+import { InjectedFaults } from "../../src/faults/injected-faults.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import type { Storage } from "../../src/ports/storage.ts";
 import { silentLogger } from "../../src/reports/log.ts";
@@ -58,17 +58,17 @@ function bench() {
   const node = testNode();
   node.transport.setFaults = (set) => void links.push(set);
   followEvents(node, ({ text }) => told.push(text));
-  const faults = new AimedFaults({
+  const faults = new InjectedFaults({
     nodeId: "n1",
     clock,
     log: silentLogger(),
     storage: { persist: () => happened.push(`write at ${nowMs}`) } as unknown as Storage,
-    exits: { crash: () => happened.push("crash"), failDisk: () => happened.push("failure") },
+    exitHandlers: { crash: () => happened.push("crash"), failDisk: () => happened.push("failure") },
     transport: node.transport,
     telemetry: node.telemetry,
   });
   const send = (message: RaftMessage, to = "n2") =>
-    faults.gates.meet("to", to, message, (one) => passed.push(one));
+    faults.gates.intercept("to", to, message, (one) => passed.push(one));
   /** As when the machine is suspended: time passes, but timers stand still. */
   const suspend = (ms: number): void => {
     nowMs += ms;
@@ -79,12 +79,12 @@ function bench() {
 
 test("injected faults: each fault expires after its own duration, reports its start and end, and leaves no timer", () => {
   const { faults, pass, told, timers } = bench();
-  faults.aim(LINK, 100);
-  faults.aim(GATE, 2500);
+  faults.setFault(LINK, 100);
+  faults.setFault(GATE, 2500);
   pass(100);
-  assert.deepEqual(faults.all, [GATE]);
+  assert.deepEqual(faults.activeFaults, [GATE]);
   pass(2400);
-  assert.deepEqual([faults.all, timers.size], [[], 0]);
+  assert.deepEqual([faults.activeFaults, timers.size], [[], 0]);
   assert.deepEqual(told, [
     "has a degraded link to n2 (50±10 ms delay), on purpose",
     "drops outgoing AppendEntries, on purpose",
@@ -95,13 +95,13 @@ test("injected faults: each fault expires after its own duration, reports its st
 
 test("fault injection: an active fault rule overrides a one-off fault on the same link", () => {
   const { faults, pass, links, timers } = bench();
-  faults.aim(LINK, 300);
-  faults.setRules([RULE], 100);
+  faults.setFault(LINK, 300);
+  faults.setLinkRules([RULE], 100);
   pass(100);
   assert.deepEqual(links, [[LINK], [RULE], [LINK]]);
-  faults.setRules([RULE], 400);
+  faults.setLinkRules([RULE], 400);
   pass(399);
-  assert.deepEqual([faults.all, links.at(-1)], [[], [RULE]]);
+  assert.deepEqual([faults.activeFaults, links.at(-1)], [[], [RULE]]);
   pass(1);
   assert.deepEqual([links.at(-1), timers.size], [[], 0]);
 });
@@ -109,17 +109,17 @@ test("fault injection: an active fault rule overrides a one-off fault on the sam
 test("fault injection: after a node has stopped, new network fault rules are rejected and no timer is left running", () => {
   const { faults, links, timers } = bench();
   faults.beginStop();
-  assert.equal(faults.setRules([RULE], 100), null);
+  assert.equal(faults.setLinkRules([RULE], 100), null);
   faults.stop();
-  assert.equal(faults.setRules([], 0), "the node is stopping");
-  assert.equal(faults.setRules([RULE], 100), "the node is stopping");
-  faults.aim(null, 0);
+  assert.equal(faults.setLinkRules([], 0), "the node is stopping");
+  assert.equal(faults.setLinkRules([RULE], 100), "the node is stopping");
+  faults.setFault(null, 0);
   assert.deepEqual([links, timers.size], [[[RULE]], 0]);
 });
 
 test("fault injection: the TTL of a network fault rule keeps running while the machine is suspended", () => {
   const { faults, pass, suspend, links } = bench();
-  faults.setRules([RULE], 600_000);
+  faults.setLinkRules([RULE], 600_000);
   pass(10_000);
   assert.deepEqual(links, [[RULE]]);
   suspend(600_000);
@@ -129,7 +129,7 @@ test("fault injection: the TTL of a network fault rule keeps running while the m
 
 test("message faults: a filter drops only messages that match all of its conditions", () => {
   const { faults, send, passed } = bench();
-  faults.aim({ ...GATE, peer: "n2", index: 7, commit: 5, term: 3 }, 100);
+  faults.setFault({ ...GATE, peer: "n2", index: 7, commit: 5, term: 3 }, 100);
   const meant = appendEntries({ term: 3, entries: [entry(7, 3)], leaderCommit: 5 });
   send(meant);
   assert.equal(passed.length, 0);
@@ -143,16 +143,16 @@ test("message faults: a filter drops only messages that match all of its conditi
   }
   send(meant, "n3");
   send(appendReply({ term: 3, matchIndex: 7 }));
-  faults.gates.meet("from", "n2", meant, (one) => passed.push(one));
+  faults.gates.intercept("from", "n2", meant, (one) => passed.push(one));
   assert.equal(passed.length, 7);
 });
 
 test("fault injection: an expiring 'hold' fault delivers up to 16 MB of held messages in order", () => {
   const { faults, send, passed, pass } = bench();
-  faults.aim({ ...GATE, action: "hold" }, 100);
+  faults.setFault({ ...GATE, action: "hold" }, 100);
   const entries = [{ ...entry(1, 1), data: new Uint8Array(1024 * 1024) }];
   for (let term = 1; term <= 20; term += 1) send(appendEntries({ term, entries }));
-  faults.aim(LINK, 50);
+  faults.setFault(LINK, 50);
   pass(99);
   assert.equal(passed.length, 0);
   pass(1);
@@ -169,13 +169,13 @@ test("fault injection: a slow disk delays a write, a full disk blocks the write,
     ["failing", "failure"],
   ] as const) {
     const { faults, pass, happened } = bench();
-    faults.aim({ kind: "disk", trouble, delayMs: 30 }, 1000);
+    faults.setFault({ kind: "disk", trouble, delayMs: 30 }, 1000);
     faults.disk.persist(BATCH, () => assert.fail("only the storage says that a write is durable"));
     pass(60);
     assert.equal(faults.disk.shortage !== null, trouble === "full");
     faults.beginStop();
     assert.deepEqual(happened, [expected]);
-    assert.equal(faults.aim(GATE, 1), "the node is stopping");
+    assert.equal(faults.setFault(GATE, 1), "the node is stopping");
   }
 });
 
@@ -190,14 +190,14 @@ test("injected faults: a fault that could never take effect is rejected", () => 
     [{ ...GATE, message: "PutReply" }, /cannot drop it/u],
     [{ ...GATE, action: "hold", message: "Put" }, /only receives/u],
   ];
-  for (const [fault, words] of wrong) assert.match(faults.aim(fault, 10) ?? "", words);
-  assert.deepEqual(faults.all, []);
+  for (const [fault, words] of wrong) assert.match(faults.setFault(fault, 10) ?? "", words);
+  assert.deepEqual(faults.activeFaults, []);
 });
 
 test("link faults: delays stay within the jitter, and a busy link keeps its message order and throughput", () => {
   const { clock, pass } = bench();
   const line = new LinkFaultInjector(clock, new SeededRandom("jitter"));
-  line.set([LINK]);
+  line.setRules([LINK]);
   const delays: number[] = [];
   for (let sent = 0; sent < 1000; sent += 1) {
     const sentMs = clock.nowMs();

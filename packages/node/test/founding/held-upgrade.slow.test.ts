@@ -6,7 +6,11 @@ import { clientHello } from "@quorate/wire";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
-import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
+import {
+  formatNumberOfLevel,
+  NEWEST_LEVEL,
+  type StoreLevel,
+} from "../../src/kv/primitives/features.ts";
 import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
@@ -17,7 +21,7 @@ import { founded, type ThreeHosts, threeHosts, wipe } from "./sites.ts";
 
 /** That of the last release. */
 const PREVIOUS_LEVEL: StoreLevel = 6;
-const [PREVIOUS, NEWEST] = [formatOf(PREVIOUS_LEVEL), formatOf(NEWEST_LEVEL)];
+const [PREVIOUS, NEWEST] = [formatNumberOfLevel(PREVIOUS_LEVEL), formatNumberOfLevel(NEWEST_LEVEL)];
 const SEEDS = 4;
 
 function setHold(host: SimNode, holdUpgrades: boolean): void {
@@ -78,7 +82,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     }
     await site.request((client) => client.finishUpgrade());
     await untilAll(site, NEWEST, false);
-    await site.checkWrites();
+    await site.checkAcknowledgedWrites();
   });
 }
 
@@ -165,7 +169,7 @@ test("a data format upgrade can be retried if the leader crashes before replicat
   );
   await site.request((client) => client.finishUpgrade());
   await untilAll(site, NEWEST, false);
-  await site.checkWrites();
+  await site.checkAcknowledgedWrites();
 });
 
 test("a deferred format upgrade stays deferred after the cluster recovers from quorum loss", async (t) => {

@@ -14,9 +14,9 @@ async function initCutFrom(site: SimSite, hosts: readonly SimNode[]): Promise<Si
   site.startAll();
   await site.testbed.runFor(100);
   const run = site.init(30_000);
-  site.onWritten = () => {
+  site.onNonMemberWrite = () => {
     if (!site.hosts.every((host) => isReserved(host))) return;
-    site.onWritten = () => undefined;
+    site.onNonMemberWrite = () => undefined;
     for (const { settings } of hosts) site.testbed.streams.block(run.machine, settings.machine);
   };
   await site.until("all are reserved", () => site.hosts.every((host) => isReserved(host)));
@@ -43,7 +43,7 @@ test("quorate init: a second call changes nothing", async (t) => {
   assert.equal(succeeded(await site.initAndWait()).isNew, false);
   assert.ok(site.hosts.every(({ volume }, at) => volume.member === volumes[at]));
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
-  await site.checkWrites();
+  await site.checkAcknowledgedWrites();
 });
 
 test("quorate init: two concurrent calls both succeed and create a single cluster", async (t) => {
@@ -89,7 +89,7 @@ for (const fault of ["crash", "wipe"] as const) {
       await site.testbed.runFor(100);
       const run = site.init(10_000);
       let steps = 0;
-      site.onWritten = (host) => {
+      site.onNonMemberWrite = (host) => {
         if (++steps !== step) return;
         run.process.kill();
         site.testbed.after(0, () => (fault === "crash" ? host.crash() : host.swapDisk()));
@@ -119,9 +119,9 @@ test("quorate init: a delayed message from an earlier call cannot create a secon
   const late = site.init(30_000);
   const isReservedAgain = ({ volume }: SimNode): boolean =>
     volume.record?.reservations[0]?.ballot === 2;
-  site.onWritten = () => {
+  site.onNonMemberWrite = () => {
     if (!site.hosts.every((host) => isReservedAgain(host))) return;
-    site.onWritten = () => undefined;
+    site.onNonMemberWrite = () => undefined;
     for (const { settings } of site.hosts) streams.block(late.machine, settings.machine);
     streams.unblock(early.machine, "n1");
   };

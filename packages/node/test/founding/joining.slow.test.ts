@@ -14,12 +14,12 @@ function idOf({ volume }: SimNode): string {
 
 /** Kills `host` as soon as the leader has admitted it, so that it cannot catch up. */
 async function killWhenAdmitted(site: SimSite, host: SimNode): Promise<void> {
-  site.onWritten = (written) => {
+  site.onNonMemberWrite = (written) => {
     if (written === host && host.volume.member !== null) site.testbed.after(0, () => host.crash());
   };
   host.start();
   await site.until("it is admitted", () => !host.isRunning);
-  site.onWritten = () => undefined;
+  site.onNonMemberWrite = () => undefined;
 }
 
 function hostOfLeader(site: SimSite): SimNode {
@@ -38,7 +38,7 @@ test("a wiped node waits for a timeout before it rejoins under a new member id",
   );
   await site.untilVoters();
   assert.match(idOf(n3), /^n3\.[\da-f]{6}$/u);
-  await site.checkWrites();
+  await site.checkAcknowledgedWrites();
 });
 
 test("joining: a cluster can move to new addresses after each node has been wiped and has rejoined", async (t) => {
@@ -200,7 +200,7 @@ test("joining: a cluster created with --bootstrap can switch to auto-join", asyn
   const { site, n2 } = await founded(t, three);
   wipe(n2);
   await site.untilVoters();
-  await site.checkWrites();
+  await site.checkAcknowledgedWrites();
 });
 
 for (const side of ["leader", "joiner"] as const) {

@@ -72,7 +72,7 @@ for (const [size, limit] of [
     );
     assert.equal(provisionalIds(site).length, limit);
     for (const mount of mounts) mount();
-    await site.checkWrites();
+    await site.checkAcknowledgedWrites();
     assert.equal(memberIds(site).length, size);
   });
 }
@@ -145,7 +145,7 @@ test("a node with an obsolete data volume can rejoin once the volume is wiped", 
   await site.until("it knows", () => n3.status()?.retired === true);
   wipe(n3);
   await site.untilVoters();
-  await site.checkWrites();
+  await site.checkAcknowledgedWrites();
 });
 
 test("a removed node needs approval to rejoin once the cluster has used up its automatic replacements", async (t) => {

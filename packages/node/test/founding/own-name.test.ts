@@ -5,7 +5,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { RawSettings } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { Machine } from "../../src/server/own-name.ts";
-import { NoNameYetError, withOwnName } from "../../src/server/own-name.ts";
+import { NoNameYetError, withNodeNameAndAddresses } from "../../src/server/own-name.ts";
 import { bootstrapDirectory } from "../../src/storage/index.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
@@ -28,7 +28,10 @@ function machineOf(hostname: string, ...addresses: string[]): Machine {
 }
 
 async function detectName(machine: Machine, settings: RawSettings = {}): Promise<string> {
-  const config = await withOwnName(parseNodeConfig({ ...SETTINGS, ...settings }), machine);
+  const config = await withNodeNameAndAddresses(
+    parseNodeConfig({ ...SETTINGS, ...settings }),
+    machine,
+  );
   return `${config.nodeId} ${config.listenAddress} ${config.advertiseAddress}`;
 }
 

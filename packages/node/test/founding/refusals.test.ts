@@ -79,7 +79,7 @@ test("cluster discovery: ignores a malformed address, and reports a leader that 
   operate(1, async ({ target, host }) => {
     await initCluster(target);
     const search = new ClusterSearch(target, target.endpoints, "n2:7001");
-    search.learn("not an address");
+    search.addAddress("not an address");
     const findings = await search.survey();
     assert.deepEqual(findings.failures, []);
     host(1).crash();

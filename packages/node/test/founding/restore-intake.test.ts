@@ -12,13 +12,13 @@ import { DirectoryGuard } from "../../src/storage/failures/directory-guard.ts";
 /** Uploads a backup of revision 1, whose header announces `keys`, to a node with 256 MiB. */
 function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
   const directory = temporaryFolder(t);
-  const stage = new StagedRestore(new DirectoryGuard(directory));
+  const restoreStaging = new StagedRestore(new DirectoryGuard(directory));
   const log = { debug: () => undefined, info: () => undefined, warn: () => undefined };
   const intake = new BackupReceiver({
-    stage,
+    restoreStaging,
     clock: systemClock,
     log,
-    onBug: assert.ifError,
+    onUnexpectedError: assert.ifError,
     hasCertificate: false,
     memoryLimitBytes: 2 ** 28,
   });
@@ -31,7 +31,7 @@ function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
     offset: 0,
     bytes,
   });
-  return { directory, stage, intake, reply: JSON.stringify(reply) };
+  return { directory, stage: restoreStaging, intake, reply: JSON.stringify(reply) };
 }
 
 test("restore: a node rejects a backup that has too many keys for its memory, or too high a revision", (t) => {

@@ -49,7 +49,7 @@ async function injectFaultAt(
 ): Promise<SimInit> {
   const run = site.init(30_000);
   let hasStruck = false;
-  site.onWritten = (host) => {
+  site.onNonMemberWrite = (host) => {
     if (hasStruck || STEPS[step]?.(host) !== true) return;
     hasStruck = true;
     strike(host, run);
@@ -60,7 +60,7 @@ async function injectFaultAt(
 
 function kill(site: SimSite, { process, machine }: SimInit): void {
   process.kill();
-  site.testbed.streams.down(machine, true);
+  site.testbed.streams.takeHostDown(machine, true);
 }
 
 test("restore: the restored cluster has the backup's keys, and continues at a higher revision than the backup's", async (t) => {
@@ -93,7 +93,7 @@ test("restore: fails on a cluster that already has data, even data from another 
     site.chooseBackup = () => MONDAY;
     assert.equal(failed(await site.initAndWait()).code, "hasData");
     assert.notEqual(await dayOf(site), "monday");
-    await site.checkWrites();
+    await site.checkAcknowledgedWrites();
     await site.testbed.promises.stop();
   }
 });

@@ -57,5 +57,7 @@ test("bootstrap simulation: the cluster keeps its quorum when data volumes are m
 test("bootstrap simulation: the checker detects a lost acknowledged write", async (t) => {
   const { site } = await founded(t);
   await site.request((client) => client.delete("key/0"));
-  await assert.rejects(site.checkWrites(), { invariant: "Acknowledged Writes Survive" });
+  await assert.rejects(site.checkAcknowledgedWrites(), {
+    invariant: "Acknowledged Writes Survive",
+  });
 });

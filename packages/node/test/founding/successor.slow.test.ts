@@ -66,7 +66,7 @@ test("when a new cluster replaces an old one, the old daemons exit and refuse to
   const origin = await originAt(client, first.address);
   for (const node of others) await originAt(client, node.address);
   for (const node of cluster.nodes) node.allowExit();
-  await first.end();
+  await first.terminate();
 
   const successor = await startSuccessor(t, first.address, origin);
   for (const node of others) {

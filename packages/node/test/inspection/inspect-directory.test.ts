@@ -35,19 +35,19 @@ function imageOf(directory: string): string[] {
 async function examine(
   t: TestContext,
   directory: string,
-  isVerifying = true,
+  verifiesContent = true,
   onProgress: () => void = () => undefined,
 ): Promise<Record<string, unknown>> {
   const before = imageOf(directory);
-  const scratch = temporaryFolder(t);
+  const scratchDirectory = temporaryFolder(t);
   const { facts, ...rest } = await inspectDirectory({
     directory,
-    scratch,
-    isVerifying,
+    scratchDirectory,
+    verifiesContent,
     onProgress,
   });
   assert.deepEqual(imageOf(directory), before);
-  assert.ok(!JSON.stringify(rest).includes(scratch), "a message names the copy");
+  assert.ok(!JSON.stringify(rest).includes(scratchDirectory), "a message names the copy");
   return { ...rest, ...Object.fromEntries(facts.flatMap(({ fields }) => Object.entries(fields))) };
 }
 
@@ -181,13 +181,18 @@ test("data verify: reports damage if the node's state does not match the leader'
 test("data verify: rejects a directory that is in use, changes during the check or is not a data directory", async (t) => {
   const { directory } = await stoppedNode(t);
   const storage = await place.open(directory);
-  const scratch = temporaryFolder(t);
-  const inspection = { directory, scratch, isVerifying: true, onProgress: () => undefined };
+  const scratchDirectory = temporaryFolder(t);
+  const inspection = {
+    directory,
+    scratchDirectory,
+    verifiesContent: true,
+    onProgress: () => undefined,
+  };
   await assert.rejects(inspectDirectory(inspection), { code: "locked", message: /by node n1/u });
   await storage.close();
   const write = (): void => fs.appendFileSync(join(directory, "raft.db-wal"), "x");
   await assert.rejects(examine(t, directory, true, write), { code: "locked", message: /changed/u });
-  await assert.rejects(examine(t, scratch), { code: "notBootstrapped" });
+  await assert.rejects(examine(t, scratchDirectory), { code: "notBootstrapped" });
 });
 
 test("data inspect: reports that the directory's cluster has been replaced", async (t) => {

@@ -8,7 +8,7 @@ import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { wallClockOf } from "../../src/kv/commands/time-codec.ts";
 import type { ChangeSelection } from "../../src/kv/mvcc/change-lister.ts";
 import { STAMP_TIME_MAX_MS } from "../../src/kv/primitives/stamp.ts";
-import { TURN_WORK } from "../../src/ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../src/ports/work.ts";
 import { bytes, copyOf, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
 const NOON = Date.UTC(2026, 0, 1, 12);
@@ -200,7 +200,7 @@ test("history: each page takes bounded work, and a single-key query scans only t
       revisions.push(...part.changes.map(({ kv }) => kv.modRevision));
       cursor = part.rest;
     } while (cursor !== null);
-    assert.ok(Math.max(...works) < TURN_WORK);
+    assert.ok(Math.max(...works) < WORK_BUDGET_PER_TURN);
     return { works, revisions: selection.isOldestFirst === true ? revisions : revisions.reverse() };
   };
   for (const isOldestFirst of [true, false]) {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ChangeLog } from "../../src/kv/mvcc/change-log.ts";
 import { pushInOrder } from "../../src/kv/mvcc/change-order.ts";
 import { NO_STAMP } from "../../src/kv/primitives/stamp.ts";
-import { NONE, VersionTable } from "../../src/kv/mvcc/version-table.ts";
+import { NO_SLOT, VersionTable } from "../../src/kv/mvcc/version-table.ts";
 
 type Changes = readonly (readonly [revision: number, sub: number])[];
 
@@ -15,7 +15,7 @@ function order(changes: Changes, first: number, last: number): number[] | null {
   const versions = new VersionTable();
   const others = { createRevision: 1, version: 1, valueCrc: 0, keyDigest: 0, keySlot: 0 };
   const slots = changes.map(([modRevision, sub]) =>
-    versions.add({ ...others, modRevision, sub, leaseHigh: 0, leaseLow: 0, ...NO_STAMP }, NONE),
+    versions.add({ ...others, modRevision, sub, leaseHigh: 0, leaseLow: 0, ...NO_STAMP }, NO_SLOT),
   );
   const log = new ChangeLog();
   if (!pushInOrder(log, versions, Uint32Array.from(slots), [first, last])) {

@@ -4,15 +4,15 @@ import { test } from "node:test";
 
 const MODULE = new URL("../../src/kv/memory/dropped-memory.ts", import.meta.url).href;
 
-test("noteDropped: dropped buffers are garbage-collected even in a process that allocates nothing", () => {
+test("reportUnreferenced: dropped buffers are garbage-collected even in a process that allocates nothing", () => {
   const program = `
     import { setTimeout as pause } from "node:timers/promises";
-    import { noteDropped, enableManualGc } from ${JSON.stringify(MODULE)};
+    import { reportUnreferenced, enableManualGc } from ${JSON.stringify(MODULE)};
     enableManualGc();
     for (let round = 0; round < 2; round++) {
       const dropped = new WeakRef(new SharedArrayBuffer(2 ** 25));
       await pause(1);
-      noteDropped(2 ** 25);
+      reportUnreferenced(2 ** 25);
       await pause(1100);
       console.log(dropped.deref() === undefined);
     }`;
@@ -25,7 +25,7 @@ test("a buffer that becomes unused in the middle of a garbage collection is stil
     import { constants, PerformanceObserver } from "node:perf_hooks";
     import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";
     import { setFlagsFromString } from "node:v8";
-    import { noteDropped, enableManualGc } from ${JSON.stringify(MODULE)};
+    import { reportUnreferenced, enableManualGc } from ${JSON.stringify(MODULE)};
     enableManualGc();
     const seen = new Set();
     new PerformanceObserver((list) => {
@@ -44,7 +44,7 @@ test("a buffer that becomes unused in the middle of a garbage collection is stil
     // What is stored during a marking is marked.
     heap.objects[0] = heap.held;
     heap.objects[0] = heap.held = null;
-    noteDropped(2 ** 25);
+    reportUnreferenced(2 ** 25);
     await allocateUntil(constants.NODE_PERFORMANCE_GC_MAJOR);
     await pause(1100);
     console.log(dropped.deref() === undefined);`;

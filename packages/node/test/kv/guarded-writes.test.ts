@@ -11,7 +11,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 
 const [key, value] = [Buffer.from("k"), Buffer.from("v")];
 const STEPS = { clusterTimeMs: 1, session: null };
-const GUARDED = { ...STEPS, allowsGuardedWrites: true };
+const GUARDED = { ...STEPS, allowsCompactCasEncoding: true };
 
 function putIf(operand: number, lease: string | null = null) {
   const transaction = expandGuardedWrite({ flags: 64 + 3, operand, lease, key, value });

@@ -48,7 +48,7 @@ test("KeyIndex: grows to 50,000 keys with bounded memory per key", () => {
   assert.ok(index.reservedBytes < 50_000 * 8 * 3);
 });
 
-test("KeyIndex: keys queued with addSoon() are found after settle()", () => {
+test("KeyIndex: keys queued with addBatched() are found after settle()", () => {
   const index = new KeyIndex((slot, key) => slot === new DataView(key.buffer).getUint32(0));
   const keyOf = (slot: number): Uint8Array => {
     const key = new Uint8Array(4);
@@ -57,9 +57,9 @@ test("KeyIndex: keys queued with addSoon() are found after settle()", () => {
   };
   index.reserve(15_000);
   const { reservedBytes } = index;
-  for (let slot = 0; slot < 20_000; slot++) index.addSoon(slot, keyHash([1, 2], keyOf(slot)));
-  index.settle();
-  index.settle();
+  for (let slot = 0; slot < 20_000; slot++) index.addBatched(slot, keyHash([1, 2], keyOf(slot)));
+  index.flushBatches();
+  index.flushBatches();
   for (let slot = 0; slot < 20_000; slot++) {
     assert.equal(index.find(keyOf(slot), keyHash([1, 2], keyOf(slot))), slot);
   }

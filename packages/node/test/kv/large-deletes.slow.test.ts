@@ -6,7 +6,7 @@ import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-code
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { TURN_WORK } from "../../src/ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../src/ports/work.ts";
 import { StoreModel } from "../../src/model/store/store-model.ts";
 import { unconditional, first, inBatches, keyAt, NO_BYTES, only } from "../limits/operations.ts";
 import { nested, put, read, remove, times } from "../limits/operations.ts";
@@ -90,7 +90,7 @@ test("large deletes: a conditional range delete runs in bounded steps, and appea
     compare: [ALL_EXIST],
   };
   assert.deepEqual(outcomeOf(store.txn(transaction, session)), [KEYS, "put"]);
-  assert.ok(store.longestPart < TURN_WORK / 2, `${store.longestPart}`);
+  assert.ok(store.longestPart < WORK_BUDGET_PER_TURN / 2, `${store.longestPart}`);
   assert.deepEqual([machine.revision, machine.keyCount], [revision + 1, 1]);
   assert.deepEqual(
     leases.map((id) => machine.leaseKeys(id).length),
@@ -156,7 +156,7 @@ test("the store matches the reference model after long random transactions with 
     const model = new StoreModel();
     let index = 0;
     const mirror = (command: KvCommand): void =>
-      void model.committed(
+      void model.applyCommitted(
         { index: ++index, term: 1 },
         decodeCommand(encodeCommand(command)),
         true,

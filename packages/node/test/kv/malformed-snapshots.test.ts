@@ -82,6 +82,6 @@ for (const [what, level, records, message] of CASES) {
 test("KvRestorer: refuses a record after the trailer", () => {
   const stream = readAll(storeAt(2).machine.snapshot(), 1);
   const trailerAt = stream.length - format.TRAILER_RECORD_BYTES;
-  const start = stream.subarray(0, trailerAt - format.BLOCK_HEAD_BYTES);
+  const start = stream.subarray(0, trailerAt - format.BLOCK_HEADER_BYTES);
   assertRefused(start, [...stream.subarray(trailerAt), ...lease(7)], /records follow the trailer/u);
 });

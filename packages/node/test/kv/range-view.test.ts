@@ -7,10 +7,10 @@ import { sampled } from "@quorate/testkit/scale";
 import type { Backend } from "../../src/api/etcd/backend.ts";
 import type { Call } from "../../src/api/etcd/rpc.ts";
 import { hashKeys } from "../../src/api/etcd/services/cluster/hash-kv.ts";
-import { whileSending } from "../../src/api/etcd/services/kv/held-view.ts";
+import { withSendGracePeriod } from "../../src/api/etcd/services/kv/held-view.ts";
 import { RangeReply } from "../../src/api/etcd/services/kv/range-reply.ts";
 import type { StepQueue } from "../../src/api/etcd/services/kv/step-queue.ts";
-import { REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
+import { RANGE_REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
 import { messageParts, streamParts } from "../../src/api/etcd/services/kv/reply-parts.ts";
 import {
   fillSlices,
@@ -23,7 +23,7 @@ import { Pacer } from "../../src/kv/mvcc/pace.ts";
 import { selectAll } from "../../src/kv/mvcc/range-reader.ts";
 import type { Steps } from "../../src/ports/work.ts";
 import { RangeView, type ViewListener } from "../../src/kv/mvcc/range-view.ts";
-import { NONE } from "../../src/kv/mvcc/version-table.ts";
+import { NO_SLOT } from "../../src/kv/mvcc/version-table.ts";
 import { filled, first, keyAt, MIB, only, read, times } from "../limits/operations.ts";
 import { readAll, restoreInto, storeAt } from "./store-under-test.ts";
 
@@ -53,7 +53,7 @@ class Store {
 
   delete(key: Uint8Array): void {
     const version = this.versions.find(key);
-    if (version !== NONE) this.versions.delete(version, { revision: ++this.revision, sub: 0 });
+    if (version !== NO_SLOT) this.versions.delete(version, { revision: ++this.revision, sub: 0 });
   }
 
   compact(): void {
@@ -166,7 +166,7 @@ test("a range reply that is encoded incrementally equals one encoded all at once
       (name) => [name, store.open(...selections)] as const,
     );
     for (const [name, opened] of readers) {
-      const [format, { view }] = [REPLY_FORMATS[name], opened];
+      const [format, { view }] = [RANGE_REPLY_FORMATS[name], opened];
       finish(view.count(), churn);
       finish(view.select(), churn);
       const sizes = finish(view.pin(format.sizeOf(view.records)), churn);
@@ -195,7 +195,7 @@ test("a streamed range read sends each chunk as one message, and only the last m
   const header = { ...HEADER, revision: store.revision };
   const parts = streamParts(view, { header, branch: null, ranges: view.ranges });
   const slice = Buffer.alloc(SLICE_MAX_BYTES);
-  const slices = fillSlices(view, REPLY_FORMATS.grpc, parts, slice);
+  const slices = fillSlices(view, RANGE_REPLY_FORMATS.grpc, parts, slice);
   const messages: Buffer[] = [];
   for (let isLast = false; !isLast;) {
     const { value: length, done } = slices.next();
@@ -242,7 +242,7 @@ test("a transaction's comparison over a large range does not see concurrent writ
   assert.equal(view.add([read(only(last), { revision: store.revision })])?.code, "futureRevision");
   assert.equal(view.add([read(only(last))]), null);
   pinned({ view });
-  assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NONE).version, 1);
+  assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NO_SLOT).version, 1);
 });
 
 test("compacted values that a range read still needs do not count against the store quota", () => {
@@ -335,7 +335,7 @@ for (const [freeMib, loss, heldMib] of [
       const sizes = [store.versions.oldVersionBytes, reply.retainedBytes];
       return [view.loss, sizes.map((bytes) => Math.round(bytes / MIB))];
     };
-    await whileSending({ parts } as unknown as Backend, view, () => {
+    await withSendGracePeriod({ parts } as unknown as Backend, view, () => {
       assert.deepEqual(state(), [null, [7, 0]]);
       for (const fire of timers) fire();
       reply.view.noteProgress();

@@ -59,7 +59,7 @@ test("after a restore from a backup, a key's history still shows when and by who
     firstTimed,
   });
   state.stampTime(2000);
-  state.stampUser(new Rights(2, "ann", [], keyRightsOf([], [])));
+  state.setWriteAuthor(new Rights(2, "ann", [], keyRightsOf([], [])));
   state.put(KEY, KEY, { revision: 1, sub: 0, lease: null });
   const { history } = restored(state);
   const whole = { fromRevision: 0, toRevision: 0, limit: 0, isOldestFirst: false, cursor: null };

@@ -5,7 +5,7 @@ import type { Operation, OperationAnswer, Transaction } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
-import { firstSorted } from "../../src/kv/mvcc/sort-versions.ts";
+import { sortAndLimit } from "../../src/kv/mvcc/sort-versions.ts";
 import { checkTransaction } from "../../src/kv/transaction/transaction-check.ts";
 import { validateTransaction } from "../../src/model/store/model-checks.ts";
 import {
@@ -114,7 +114,7 @@ test("a sorted range read with a limit returns the same first results as a full 
     );
     const selection = read(first("k", 1), { sortOrder, sortTarget, limit });
     assert.deepEqual(
-      firstSorted(source, selection, all),
+      sortAndLimit(source, selection, all),
       expected.slice(0, limit > 0 ? limit : undefined),
     );
   }

@@ -4,12 +4,12 @@ import type { KeyRange, LogEntry, Operation, SessionOperation } from "@quorate/w
 import { LIMITS } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import { simulate } from "../../../sim/src/campaign/simulation.ts";
-import { encodeCommand, mayWriteMany } from "../../src/kv/commands/command-codec.ts";
+import { encodeCommand, mayWriteManyKeys } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { TURN_WORK } from "../../src/ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../src/ports/work.ts";
 import {
   unconditional,
   first,
@@ -146,7 +146,7 @@ test("incremental apply: large reads of a past revision run in small steps", () 
     const result = twins.apply(command, of);
     if (of !== null) assert.deepEqual(result, original);
     const { works } = twins;
-    assert.ok(works.length > 15 && Math.max(...works) < 0.27 * TURN_WORK, works.join());
+    assert.ok(works.length > 15 && Math.max(...works) < 0.27 * WORK_BUDGET_PER_TURN, works.join());
     assert.ok(works.reduce((sum, work) => sum + work) <= estimate);
   }
 });
@@ -186,7 +186,7 @@ test("incremental apply: a sort by value stays stable while compaction moves the
     const order = [...ranks.keys()].sort((a, b) => direction * ((ranks[a] ?? 0) - (ranks[b] ?? 0)));
     const expected = order.slice(0, limit > 0 ? limit : undefined).map((at) => keyAt("k", at));
     assert.deepEqual(comparable(answer.kvs.map(({ key }) => key)), comparable(expected));
-    assert.ok(Math.max(...twins.works) < TURN_WORK / 2);
+    assert.ok(Math.max(...twins.works) < WORK_BUDGET_PER_TURN / 2);
   }
   assert.ok(!twins.parts.isSweepBehind);
 });
@@ -234,7 +234,7 @@ for (const [name, command] of Object.entries(REMOVALS)) {
     const twins = leased(6000, 1024);
     twins.apply(command);
     assert.ok(twins.parts.keyCount <= 1);
-    assert.ok(Math.max(...twins.works) < TURN_WORK / 2, twins.works.join());
+    assert.ok(Math.max(...twins.works) < WORK_BUDGET_PER_TURN / 2, twins.works.join());
   });
 
   test(`incremental apply: a partly applied ${name} is invisible to readers, and a snapshot restore discards it`, () => {
@@ -280,13 +280,13 @@ test("incremental apply: a simulated cluster stays correct when every step yield
     #parts = 0;
 
     override get work(): number {
-      return super.work + TURN_WORK * this.#parts;
+      return super.work + WORK_BUDGET_PER_TURN * this.#parts;
     }
 
     override prepare(entry: LogEntry): boolean {
       if (!super.prepare(entry, 1)) return false;
       this.#parts += 1;
-      if (mayWriteMany(entry.data)) pauses += 1;
+      if (mayWriteManyKeys(entry.data)) pauses += 1;
       return true;
     }
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { borrowApplication } from "../../src/kv/application-copy.ts";
+import { preservingApplicationState } from "../../src/kv/application-copy.ts";
 import type { AnyApplication, StreamingApplication } from "../../src/kv/application.ts";
 import { HostedApplication } from "../../src/kv/hosted-application.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
@@ -62,7 +62,7 @@ test("streaming snapshots: chunks of any size stay intact although the save buff
   const stream = await drain(storeOf(new Lines(lines)).machine.view(), 128 * 1024);
   await loadInto(new KvStateMachine(copy), stream);
   // It keeps all chunks, and loads them again.
-  await borrowApplication(copy, systemClock, () => Promise.resolve());
+  await preservingApplicationState(copy, systemClock, () => Promise.resolve());
   assert.ok(copy.lines.join() === lines.join());
 });
 
@@ -157,7 +157,7 @@ test("streaming snapshots: saving or loading a snapshot slowly does not block th
   assert.equal(turns, 10 + 49);
 });
 
-test("concurrent borrowApplication() calls run one at a time, and the application's state is restored after each call", async () => {
+test("concurrent preservingApplicationState() calls run one at a time, and the application's state is restored after each call", async () => {
   const application = new Lines(["initial"]);
   const work = async (): Promise<void> => {
     application.apply(bytes("own"));
@@ -166,7 +166,9 @@ test("concurrent borrowApplication() calls run one at a time, and the applicatio
     throw BUG;
   };
   await Promise.all(
-    [1, 2].map(() => assert.rejects(borrowApplication(application, systemClock, work), BUG)),
+    [1, 2].map(() =>
+      assert.rejects(preservingApplicationState(application, systemClock, work), BUG),
+    ),
   );
   assert.deepEqual(application.lines, ["initial"]);
 });

@@ -22,7 +22,7 @@ class SlabsUnderTest {
   hold(slot: number): void {
     const location = this.locations.get(slot);
     if (location === undefined) return;
-    this.#held.push({ value: this.slabs.lastingAt(location), expected: this.valueOf(slot) });
+    this.#held.push({ value: this.slabs.stableValueAt(location), expected: this.valueOf(slot) });
   }
 
   set(slot: number, value: Uint8Array): void {
@@ -40,7 +40,7 @@ class SlabsUnderTest {
 
   check(): void {
     for (const [slot, location] of this.locations) {
-      assert.equal(Buffer.compare(this.slabs.viewAt(location), this.valueOf(slot)), 0);
+      assert.equal(Buffer.compare(this.slabs.valueViewAt(location), this.valueOf(slot)), 0);
       assert.ok(this.slabs.hasKey(location, bytes(`key ${slot}`)));
       assert.ok(!this.slabs.hasKey(location, bytes(`kex ${slot}`)));
     }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Limit } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { eventually } from "@quorate/testkit/eventually";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { startEtcdCluster } from "../etcd-api/etcd-cluster.ts";
 import { KEY, withKey } from "../security/secure-servers.ts";
 import type { Api } from "./api-client.ts";
@@ -38,7 +38,7 @@ const COSTLY: ReadonlySet<LimitName> = new Set([
   "loginMs",
 ]);
 const LONGEST = {
-  storeLimits: { ...STORE_LIMITS, maxTxnOps: LIMITS.longTransactionOperations.value },
+  storeLimits: { ...DEFAULT_STORE_LIMITS, maxTxnOps: LIMITS.longTransactionOperations.value },
 };
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 

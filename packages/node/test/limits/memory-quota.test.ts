@@ -10,7 +10,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { memoryNotice, defaultQuotaFor } from "../../src/config/memory-quota.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { leaderOf, localConfigs, startOne } from "../server/local-servers.ts";
 import { bytes, RawClient } from "../server/raw-client.ts";
 import { TIMEOUT_MS } from "./limits-node.ts";
@@ -21,7 +21,7 @@ const SETTINGS = { name: "n1", "data-dir": "/d", "cluster-id": "c", "initial-clu
 
 const within = (config: NodeConfig, limitBytes: number): NodeConfig => ({
   ...config,
-  storeLimits: { ...STORE_LIMITS, ...defaultQuotaFor(limitBytes) },
+  storeLimits: { ...DEFAULT_STORE_LIMITS, ...defaultQuotaFor(limitBytes) },
 });
 
 /** Without the library, which retries at a full store. */
@@ -98,7 +98,7 @@ test("a node that starts over its store quota still serves reads and deletes", a
 
 test("the leader's store quota applies when nodes have different quotas", async (t) => {
   const configs = await localConfigs(t, 2);
-  const small = { ...STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
+  const small = { ...DEFAULT_STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
   const [tight, roomy] = await Promise.all(
     configs.map((config, at) => startOne(t, at === 0 ? { ...config, storeLimits: small } : config)),
   );

@@ -116,7 +116,7 @@ export class Clerk {
         const isApplied = result.kind === "put";
         const revision = isApplied ? result.revision : result.currentRevision;
         // A retry is answered by a later copy: the first one is where it took effect.
-        const index = sessions.acknowledged(sessionId, serial, result);
+        const index = sessions.checkAcknowledged(sessionId, serial, result);
         const answer = { ...(isApplied ? { revision } : {}), applied: isApplied };
         this.#record({ ...base, outcome: "ok", return: this.#nowUs, result: answer, index });
         done({ isApplied, revision });

@@ -5,13 +5,13 @@ import { SeededRandom } from "@quorate/wire/random";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { CHUNK_MAX_BYTES } from "../../src/driver/snapshot-transfer.ts";
 import { SimCluster } from "../../../sim/src/machine/sim-cluster.ts";
 import type { NetworkFaults } from "../../../sim/src/network/sim-network.ts";
-import { CALM_NETWORK } from "../../../sim/src/network/sim-network.ts";
+import { HEALTHY_NETWORK } from "../../../sim/src/network/sim-network.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimulationPlan } from "../../../sim/src/campaign/simulation-plan.ts";
 import { drawPlan } from "../../../sim/src/campaign/draw-plan.ts";
@@ -23,7 +23,7 @@ export const ELECTION_TIMEOUT_MS = 1000;
 
 /** The course's unreliable network: delays up to 27 ms, one message of ten lost, any order. */
 const UNRELIABLE: NetworkFaults = {
-  ...CALM_NETWORK,
+  ...HEALTHY_NETWORK,
   dropChance: 0.1,
   reorderChance: 1,
   delayMeanUs: 13_000,
@@ -62,7 +62,7 @@ function planOf(
     tickIntervalMs: 10,
     // The log behind a snapshot is a window for slow followers: small, where logs are measured.
     raft: { ...RAFT_DEFAULTS, trailingEntries: 5 },
-    network: CALM_NETWORK,
+    network: HEALTHY_NETWORK,
     // As in the course each message is lost or late by itself.
     streams: null,
     disk: { ...calm.disk, syncMeanUs: 300 },
@@ -74,7 +74,7 @@ function planOf(
       pieceMaxBytes: CHUNK_MAX_BYTES,
     },
     membershipChangeGapMeanUs: null,
-    store: hasHousekeeping ? { userCount: 0, limits: STORE_LIMITS } : null,
+    store: hasHousekeeping ? { userCount: 0, limits: DEFAULT_STORE_LIMITS } : null,
   };
 }
 
@@ -99,7 +99,7 @@ export class RaftGroup {
   constructor(servers: number, options: GroupOptions) {
     const { seed, isReliable = true, delayMeanUs, snapshotLogBytes } = options;
     this.random = new SeededRandom(`MIT ${seed}`);
-    this.#reliable = { ...CALM_NETWORK, ...(delayMeanUs === undefined ? {} : { delayMeanUs }) };
+    this.#reliable = { ...HEALTHY_NETWORK, ...(delayMeanUs === undefined ? {} : { delayMeanUs }) };
     this.#sides = Array.from({ length: servers }, () => 0);
     this.#machines = this.#sides.map(() => null);
     const plan = planOf(

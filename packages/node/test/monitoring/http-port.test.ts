@@ -9,7 +9,7 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import {
   HTTP_CONNECTIONS_MAX,
-  HTTP_DEADLINE_MS,
+  HTTP_CONNECTION_TIMEOUT_MS,
   HttpPort,
 } from "../../src/monitoring/http-port.ts";
 import { silentLogger } from "../../src/reports/log.ts";
@@ -45,7 +45,7 @@ test("HttpPort: idle connections do not block a health probe, and are closed at 
   assert.equal((await get(`127.0.0.1:${port.port}`, "/")).status, 200);
   const open = (): number => idle.filter(({ destroyed }) => !destroyed).length;
   await until("the oldest are closed", () => open() === HTTP_CONNECTIONS_MAX - 1);
-  clock.pass(HTTP_DEADLINE_MS + 1);
+  clock.pass(HTTP_CONNECTION_TIMEOUT_MS + 1);
   await until("all are closed", () => open() === 0);
 });
 

@@ -28,8 +28,8 @@ for (const [name, log] of Object.entries(FOLLOWERS)) {
     assert.equal(cluster.view("leader").currentTerm, 8);
     assert.deepEqual(cluster.logTerms(name), [...LEADER, 8]);
     cluster.checkLogMatching();
-    assert.deepEqual(cluster.applied(name), cluster.applied("leader"));
-    assert.equal(cluster.applied(name).length, LEADER.length + 1);
+    assert.deepEqual(cluster.appliedEntries(name), cluster.appliedEntries("leader"));
+    assert.equal(cluster.appliedEntries(name).length, LEADER.length + 1);
   });
 }
 
@@ -42,6 +42,6 @@ test("Figure 7: with all seven servers, the leader wins the election and all log
   cluster.tick(4, ["leader"]);
   for (const id of cluster.ids) {
     assert.deepEqual(cluster.logTerms(id), [...LEADER, 8], id);
-    assert.deepEqual(cluster.applied(id), cluster.applied("leader"), id);
+    assert.deepEqual(cluster.appliedEntries(id), cluster.appliedEntries("leader"), id);
   }
 });

@@ -9,7 +9,7 @@ const hasEntryOf = ({ message }: InFlightMessage, term: Term): boolean =>
 
 function crash(cluster: Cluster, id: string): void {
   cluster.crash(id);
-  cluster.network = [];
+  cluster.inFlight = [];
 }
 
 /** Plays Figure 8 from (a) to (c), where entry 2 of term 2 is on a majority of the disks. */

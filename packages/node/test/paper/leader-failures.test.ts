@@ -33,7 +33,7 @@ class WriteScenario {
   /** The leader's write is durable, and what it sent has reached `ids` and their disks. */
   store(...ids: readonly NodeId[]): void {
     this.cluster.finishWrite("n1");
-    const requests = this.cluster.network.filter(
+    const requests = this.cluster.inFlight.filter(
       ({ to, message }) => ids.includes(to) && message.type === "AppendEntries",
     );
     for (const posted of requests) this.cluster.deliver(posted);
@@ -42,14 +42,14 @@ class WriteScenario {
 
   /** What the followers answered has reached the leader. */
   answer(): void {
-    const answers = this.cluster.network.filter(({ to }) => to === "n1");
+    const answers = this.cluster.inFlight.filter(({ to }) => to === "n1");
     for (const posted of answers) this.cluster.deliver(posted);
   }
 
   /** The leader's process ends; what it has sent and nobody has received is lost. */
   loseLeader(): void {
     this.cluster.crash("n1");
-    this.cluster.network = [];
+    this.cluster.inFlight = [];
   }
 
   /** n1 comes back, and hears `leader` for a while. */
@@ -62,7 +62,7 @@ class WriteScenario {
   /** The results of the put commands that `id` has applied, and how many of them took effect. */
   outcome(id: NodeId): { readonly answers: readonly KvResult[]; readonly version: number } {
     const machine = new KvStateMachine();
-    const commands = this.cluster.applied(id).filter(({ kind }) => kind === "command");
+    const commands = this.cluster.appliedEntries(id).filter(({ kind }) => kind === "command");
     const [, ...answers] = commands.map((entry) => machine.apply(entry));
     return { answers, version: machine.get(KEY)?.version ?? 0 };
   }

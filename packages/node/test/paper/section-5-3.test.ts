@@ -52,9 +52,9 @@ test("Leader: one round of messages to a majority replicates and commits an entr
   const cluster = new Cluster({ logs: THREE });
   cluster.elect("n1");
   cluster.settle();
-  cluster.network = [];
+  cluster.inFlight = [];
   const index = cluster.propose("n1", "x");
-  const rounds = cluster.network.map(({ to }) => to);
+  const rounds = cluster.inFlight.map(({ to }) => to);
   cluster.settle();
   assert.deepEqual(rounds, ["n2", "n3"]);
   assert.equal(cluster.view("n1").commitIndex, index);
@@ -67,11 +67,11 @@ test("Leader: keeps resending a committed entry until every follower stores it (
   cluster.crash("n3");
   const index = cluster.propose("n1", "x");
   cluster.settle();
-  assert.equal(cluster.applied("n1").length, index);
+  assert.equal(cluster.appliedEntries("n1").length, index);
   cluster.tick(20 * TICKS.electionTicks, ["n1", "n2"]);
   cluster.restart("n3");
   cluster.tick(2 * TICKS.heartbeatTicks, ["n1", "n2"]);
-  assert.deepEqual(cluster.applied("n3"), cluster.applied("n1"));
+  assert.deepEqual(cluster.appliedEntries("n3"), cluster.appliedEntries("n1"));
 });
 
 test("Entries: each entry has its index and the term in which the leader received it (§5.3)", () => {

@@ -86,15 +86,15 @@ test("Leader Completeness: a server that lacks a committed entry cannot win an e
   cluster.isolate("n3");
   cluster.propose("n1", "committed without n3");
   cluster.settle();
-  assert.equal(cluster.applied("n1").length, 2);
+  assert.equal(cluster.appliedEntries("n1").length, 2);
   cluster.crash("n1");
   cluster.heal();
   assert.ok(!cluster.campaign("n3"), "n2 is loyal to nobody any more, and has the entry");
   cluster.elect("n2");
   cluster.settle();
   cluster.tick(4, ["n2"]);
-  assert.deepEqual(cluster.applied("n3"), cluster.applied("n2"));
-  assert.equal(cluster.applied("n3").length, 3);
+  assert.deepEqual(cluster.appliedEntries("n3"), cluster.appliedEntries("n2"));
+  assert.equal(cluster.appliedEntries("n3").length, 3);
 });
 
 test("Entries keep their original term when a later leader replicates them (§5.4.2)", () => {

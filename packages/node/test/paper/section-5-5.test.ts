@@ -23,7 +23,7 @@ test("Crash: a restarted follower receives the entries that it missed (§5.5)", 
   assert.equal(cluster.view("n1").role, "leader");
   cluster.restart("n2");
   cluster.tick(2 * TICKS.heartbeatTicks, ["n1", "n3"]);
-  assert.deepEqual(cluster.applied("n2"), cluster.applied("n1"));
+  assert.deepEqual(cluster.appliedEntries("n2"), cluster.appliedEntries("n1"));
 });
 
 // Rules: S18
@@ -75,8 +75,8 @@ test("Timing: a delayed message from a deposed leader does not change a follower
   cluster.elect("n1");
   cluster.settle();
   cluster.propose("n1", "late");
-  const late = cluster.network;
-  cluster.network = [];
+  const late = cluster.inFlight;
+  cluster.inFlight = [];
   cluster.isolate("n1");
   cluster.elect("n2");
   cluster.settle();

@@ -97,13 +97,13 @@ test("Joint consensus: the cluster serves client requests throughout the change 
   const indexes: number[] = [];
   for (let steps = 0; steps < 200; steps += 1) {
     if (steps % 20 === 0) indexes.push(cluster.propose("n1", `${steps}`));
-    const posted = cluster.network[0];
+    const posted = cluster.inFlight[0];
     const writer = cluster.ids.find((id) => cluster.hasPendingWrite(id));
     if (writer !== undefined) cluster.finishWrite(writer);
     else if (posted !== undefined) cluster.deliver(posted);
   }
   cluster.tick(2 * TICKS.heartbeatTicks);
-  assert.ok(cluster.applied("n4").length >= (indexes.at(-1) ?? 0));
+  assert.ok(cluster.appliedEntries("n4").length >= (indexes.at(-1) ?? 0));
 });
 
 // Rules: 28, S22
@@ -192,14 +192,14 @@ test("Leader crash: a membership change interrupted at any step ends in either C
       logs: Object.fromEntries(ids.map((id) => [id, []])),
       voters: ["n1", "n2", "n3"],
       // Timeouts differ, or the vote is split for ever.
-      below: (exclusiveMax) => (dice += 7) % exclusiveMax,
+      randomBelow: (exclusiveMax) => (dice += 7) % exclusiveMax,
     });
     cluster.elect("n1");
     cluster.tick(TICKS.heartbeatTicks);
     cluster.changeMembers("n1", { voters: ["n1", "n4", "n5"] }, { force: true });
     for (let steps = 0; steps < crashAfter; steps += 1) {
       const writer = ids.find((id) => cluster.hasPendingWrite(id));
-      const posted = cluster.network[0];
+      const posted = cluster.inFlight[0];
       if (writer !== undefined) cluster.finishWrite(writer);
       else if (posted !== undefined) cluster.deliver(posted);
     }
@@ -246,7 +246,7 @@ test("New servers: a learner is promoted to voter only after it has caught up (Â
   cluster.restart("n4");
   cluster.tick(2 * TICKS.electionTicks);
   assert.deepEqual(cluster.view("n1").configuration.voters, ["n1", "n2", "n3", "n4"]);
-  assert.equal(cluster.applied("n4").length, cluster.view("n1").lastLogIndex);
+  assert.equal(cluster.appliedEntries("n4").length, cluster.view("n1").lastLogIndex);
 });
 
 // Rules: 11, S25

@@ -117,7 +117,7 @@ test("Disk stall: the followers replace a stalled leader without losing entries"
   const index = cluster.propose("n1", "while the disk hangs");
   for (let ticks = 0; ticks < 2 * TICKS.electionTicks; ticks += 1) {
     for (const id of cluster.ids) cluster.step(id, (core) => core.tick());
-    for (let posted = cluster.network[0]; posted !== undefined; posted = cluster.network[0]) {
+    for (let posted = cluster.inFlight[0]; posted !== undefined; posted = cluster.inFlight[0]) {
       cluster.deliver(posted);
       for (const id of ["n2", "n3"]) if (cluster.hasPendingWrite(id)) cluster.finishWrite(id);
     }
@@ -126,8 +126,8 @@ test("Disk stall: the followers replace a stalled leader without losing entries"
   assert(leader !== undefined);
   assert.equal(cluster.view("n1").leaderId, leader);
   assert.equal(cluster.view("n1").isStalled, true);
-  assert.ok(cluster.applied(leader).length > index);
+  assert.ok(cluster.appliedEntries(leader).length > index);
   cluster.settle();
   cluster.tick(TICKS.heartbeatTicks);
-  assert.equal(cluster.applied("n1").length, cluster.applied(leader).length);
+  assert.equal(cluster.appliedEntries("n1").length, cluster.appliedEntries(leader).length);
 });

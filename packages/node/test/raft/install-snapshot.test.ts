@@ -462,14 +462,14 @@ test("Cluster: a lagging follower and a new server both catch up from a snapshot
   cluster.tick(2 * TICKS.electionTicks);
   const { lastLogIndex } = cluster.view("n1");
   for (const id of ["n3", "n4"]) {
-    assert.equal(cluster.applied(id).length, lastLogIndex);
+    assert.equal(cluster.appliedEntries(id).length, lastLogIndex);
     assert.ok(cluster.view(id).snapshotIndex >= 20, `${id} has the snapshot`);
     assert.deepEqual(cluster.view(id).configuration.voters, ["n1", "n2", "n3", "n4"]);
   }
   cluster.crash("n4");
   cluster.restart("n4");
   cluster.tick(TICKS.heartbeatTicks);
-  assert.equal(cluster.applied("n4").length, lastLogIndex, "it is on its disk");
+  assert.equal(cluster.appliedEntries("n4").length, lastLogIndex, "it is on its disk");
 });
 
 test("Cluster: a follower catches up although the leader changes during its snapshot transfer", () => {
@@ -484,13 +484,13 @@ test("Cluster: a follower catches up although the leader changes during its snap
   for (let ticks = 0; ticks < 50 && !cluster.server("n3").isWriting("file"); ticks += 1) {
     cluster.step("n1", (core) => core.tick());
     cluster.sendSnapshots("n1");
-    for (const posted of cluster.network.slice()) cluster.deliver(posted);
+    for (const posted of cluster.inFlight.slice()) cluster.deliver(posted);
   }
   assert.ok(cluster.server("n3").isWriting("file"));
   cluster.crash("n1");
   cluster.elect("n2");
   cluster.tick(2 * TICKS.electionTicks);
-  assert.equal(cluster.applied("n3").length, cluster.view("n2").lastLogIndex);
+  assert.equal(cluster.appliedEntries("n3").length, cluster.view("n2").lastLogIndex);
 });
 
 test("a follower adopts a snapshot's configuration even if its discarded log had a later one (§6)", () => {

@@ -149,20 +149,20 @@ test("CheckQuorum: a follower with a stalled disk still counts as active, even i
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.propose("n1", "lost on its way");
-  cluster.network = [];
+  cluster.inFlight = [];
   cluster.finishWrite("n1");
   // No follower's disk finishes: the heartbeat's rejection makes the leader probe with entries.
   const read = cluster.read("n1");
   for (let ticks = 0; ticks < 3 * TICKS.electionTicks; ticks += 1) {
     cluster.step("n1", (core) => core.tick());
     if (cluster.hasPendingWrite("n1")) cluster.finishWrite("n1");
-    for (let posted = cluster.network[0]; posted !== undefined; posted = cluster.network[0]) {
+    for (let posted = cluster.inFlight[0]; posted !== undefined; posted = cluster.inFlight[0]) {
       cluster.deliver(posted);
     }
   }
   assert.equal(cluster.view("n2").lastLogIndex, 2, "the entries are there");
   assert.equal(cluster.view("n1").role, "leader");
-  assert.equal(read.answeredAt, 1);
+  assert.equal(read.answeredAtIndex, 1);
 });
 
 // Rules: S9

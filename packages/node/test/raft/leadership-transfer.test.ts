@@ -195,6 +195,6 @@ test("Leadership transfer: completes without an election timeout, and loses no e
   const { role, currentTerm } = cluster.view("n2");
   assert.deepEqual({ role, currentTerm }, { role: "leader", currentTerm: 2 });
   cluster.tick(2, ["n2"]);
-  assert.deepEqual(cluster.applied("n1"), cluster.applied("n2"));
-  assert.equal(cluster.applied("n1").length, 5);
+  assert.deepEqual(cluster.appliedEntries("n1"), cluster.appliedEntries("n2"));
+  assert.equal(cluster.appliedEntries("n1").length, 5);
 });

@@ -272,7 +272,7 @@ test("Rollback: the cluster stays in C_old if the leader crashes before replicat
   const all = cluster(["n1", "n2", "n3"], "n4");
   assert.equal(all.changeMembers("n1", { voters: ["n1", "n4"] }, { force: true }).kind, "accepted");
   all.finishWrite("n1");
-  all.network = [];
+  all.inFlight = [];
   all.crash("n1");
   all.elect("n2");
   all.tick(TICKS.electionTicks);
@@ -286,9 +286,9 @@ test("New leader: completes an unfinished membership change from its log", () =>
   const all = cluster(["n1", "n2", "n3"], "n4");
   const { commitIndex } = all.view("n1");
   all.changeMembers("n1", { voters: ["n1", "n2", "n4"] }, { force: true });
-  for (const posted of all.network.filter(({ to }) => to === "n2")) all.deliver(posted);
+  for (const posted of all.inFlight.filter(({ to }) => to === "n2")) all.deliver(posted);
   all.finishWrite("n2");
-  all.network = [];
+  all.inFlight = [];
   all.crash("n1");
   assert.equal(all.view("n2").configurationIndex, commitIndex + 1);
   all.elect("n2");
@@ -625,9 +625,9 @@ for (const [from, to] of [
     all.tick(2 * TICKS.heartbeatTicks);
     for (const id of to) {
       assert.deepEqual(all.view(id).configuration.voters, to);
-      assert.equal(all.applied(id).length, index);
+      assert.equal(all.appliedEntries(id).length, index);
     }
-    const entries = all.applied(leader).filter(({ kind }) => kind === "configuration");
+    const entries = all.appliedEntries(leader).filter(({ kind }) => kind === "configuration");
     assert.deepEqual(
       entries.map(({ data }) => decodeConfiguration(data).votersOutgoing),
       [from, []],

@@ -76,12 +76,12 @@ class FuzzedCluster {
   constructor(size: number, seed: number) {
     const ids = Array.from({ length: 7 }, (_, offset) => `n${offset + 1}`);
     const random = new SeededRandom(String(seed));
-    const below = (exclusiveMax: number): number => Math.floor(random.unit() * exclusiveMax);
+    const randomBelow = (exclusiveMax: number): number => Math.floor(random.unit() * exclusiveMax);
     this.cluster = new Cluster({
       logs: Object.fromEntries(ids.map((id) => [id, []])),
       voters: ids.slice(0, size),
       config: { trailingEntries: 1 },
-      below,
+      randomBelow,
     });
   }
 
@@ -90,7 +90,7 @@ class FuzzedCluster {
   }
 
   get answered(): number {
-    return this.#reads.filter(({ answeredAt }) => answeredAt !== null).length;
+    return this.#reads.filter(({ answeredAtIndex }) => answeredAtIndex !== null).length;
   }
 
   do({ kind, server, other }: Action): void {
@@ -99,7 +99,7 @@ class FuzzedCluster {
     const active = cluster.ids.filter((one) => cluster.view(one).configuration.voters.length > 0);
     const id = active[server % active.length] ?? "";
     const peer = cluster.ids[other % cluster.ids.length] ?? "";
-    if (kind === "cutOff") cluster.network = cluster.network.filter(({ to }) => to !== id);
+    if (kind === "cutOff") cluster.inFlight = cluster.inFlight.filter(({ to }) => to !== id);
     else if (kind === "deliver" || kind === "drop" || kind === "duplicate") {
       this.#network(kind, other);
     } else if (kind === "settle") cluster.settle();
@@ -113,11 +113,11 @@ class FuzzedCluster {
   #network(kind: "deliver" | "drop" | "duplicate", other: number): void {
     const { cluster } = this;
     // Usually the oldest message, so that pipelines make progress; sometimes a random one.
-    const at = other < 600 ? 0 : other % Math.max(1, cluster.network.length);
-    const posted = cluster.network[at];
+    const at = other < 600 ? 0 : other % Math.max(1, cluster.inFlight.length);
+    const posted = cluster.inFlight[at];
     if (posted === undefined) return;
-    if (kind === "drop") cluster.network.splice(at, 1);
-    else if (kind === "duplicate") cluster.network.push({ ...posted });
+    if (kind === "drop") cluster.inFlight.splice(at, 1);
+    else if (kind === "duplicate") cluster.inFlight.push({ ...posted });
     else cluster.deliver(posted);
   }
 
@@ -186,7 +186,7 @@ function recover(soup: FuzzedCluster): void {
     cluster.tick(2 * TICKS.heartbeatTicks);
     const { lastLogIndex, configuration } = cluster.view(leader);
     const members = allMembers(configuration);
-    if (members.every((id) => cluster.applied(id).length === lastLogIndex)) return;
+    if (members.every((id) => cluster.appliedEntries(id).length === lastLogIndex)) return;
   }
   throw new Error("the cluster does not recover");
 }

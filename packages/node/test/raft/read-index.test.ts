@@ -284,7 +284,7 @@ test("ReadIndex: a stale leader in a minority partition answers no reads (Diss. 
   const read = cluster.read("n1");
   cluster.settle();
   assert.equal(cluster.view("n1").role, "leader", "it does not know of n3, and n2 follows it");
-  assert.equal(read.answeredAt, null);
+  assert.equal(read.answeredAtIndex, null);
   cluster.tick(3 * TICKS.electionTicks, ["n1"]);
   assert.equal(read.isAborted, true);
 });

@@ -115,13 +115,13 @@ test("a follower catches up without new writes after all in-flight AppendEntries
   cluster.settle();
   for (let at = 0; at < 30; at += 1) {
     cluster.propose("n1", `lost ${at}`);
-    cluster.network = cluster.network.filter(({ to }) => to !== "n3");
+    cluster.inFlight = cluster.inFlight.filter(({ to }) => to !== "n3");
   }
   cluster.settle();
   assert.equal(cluster.view("n3").lastLogIndex, 1);
   cluster.tick(3 * TICKS.heartbeatTicks, ["n1"]);
-  assert.deepEqual(cluster.applied("n3"), cluster.applied("n1"));
-  assert.equal(cluster.applied("n3").length, 31);
+  assert.deepEqual(cluster.appliedEntries("n3"), cluster.appliedEntries("n1"));
+  assert.equal(cluster.appliedEntries("n3").length, 31);
 });
 
 // Rules: 22

@@ -35,7 +35,7 @@ async function loseHalf(t: TestContext, size: number) {
   const nodes: Daemon[] = [];
   t.after(async () => {
     if (!t.passed) for (const node of nodes) t.diagnostic(node.outputTail);
-    await Promise.all(nodes.map((node) => node.end()));
+    await Promise.all(nodes.map((node) => node.terminate()));
   });
   const folder = temporaryFolder(t);
   const stepsOf = (id: string): string => join(folder, `${id}.steps`);
@@ -65,7 +65,7 @@ async function loseHalf(t: TestContext, size: number) {
   for (const { address } of survivors) {
     await until("a snapshot", async () => (await client.status(address)).snapshotIndex > 0);
   }
-  await Promise.all(nodes.map((node) => node.end()));
+  await Promise.all(nodes.map((node) => node.terminate()));
   await appendPut(survivors.at(-1)?.dataDirectory ?? "", "tail");
   for (const node of survivors) node.launch();
   await Promise.all(survivors.map((node) => node.ready()));

@@ -156,7 +156,7 @@ recoveryTest(
   "cancelling a quorum recovery fails if no surviving node confirms the cancellation",
   async ({ site, seal, target }) => {
     await seal();
-    site.onWritten = (host) => host.crash();
+    site.onNonMemberWrite = (host) => host.crash();
     await assert.rejects(cancelRecovery(target), /is not a member again yet/u);
     await assert.rejects(cancelRecovery(target), /no node .* is reachable/u);
   },

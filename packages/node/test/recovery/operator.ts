@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import type { WireMessage } from "@quorate/wire";
 import type { NodeCaller } from "@quorate/wire/founding";
 import type { RecoveryTarget } from "@quorate/wire/recovery";
-import { RecoverySite } from "../../../sim/src/recovery/recovery-site.ts";
+import { RecoveryHostGroup } from "../../../sim/src/recovery/recovery-host-group.ts";
 
 export interface Operator {
-  readonly site: RecoverySite;
+  readonly site: RecoveryHostGroup;
   readonly target: RecoveryTarget;
   /** Counts from 1. */
-  readonly host: (number: number) => RecoverySite["hosts"][number];
+  readonly host: (number: number) => RecoveryHostGroup["hosts"][number];
   readonly sleep: (durationMs: number) => Promise<void>;
 }
 
@@ -17,7 +17,7 @@ export async function operate(
   size: number,
   script: (operator: Operator) => Promise<void>,
 ): Promise<void> {
-  const site = new RecoverySite(1, size);
+  const site = new RecoveryHostGroup(1, size);
   site.testbed.promises.start();
   try {
     for (const host of site.hosts) host.start();

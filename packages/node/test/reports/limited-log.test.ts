@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLogger } from "../../src/reports/log.ts";
-import { limitedLog } from "../../src/reports/limited-log.ts";
+import { rateLimitedLog } from "../../src/reports/limited-log.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 function setUp() {
@@ -9,7 +9,7 @@ function setUp() {
   const lines: Record<string, unknown>[] = [];
   const destination = { write: (line: string) => void lines.push(JSON.parse(line) as {}) };
   const logger = createLogger({ nodeId: "n1", logLevel: "info", logFile: null }, destination);
-  return { clock, lines, log: limitedLog(logger, clock) };
+  return { clock, lines, log: rateLimitedLog(logger, clock) };
 }
 
 test("log rate limit: a repeated message is suppressed and counted, without suppressing other messages", () => {

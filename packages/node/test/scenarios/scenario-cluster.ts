@@ -72,7 +72,7 @@ export class ScenarioCluster extends Cluster {
   /** Lets time pass for `id` alone until it asks for pre-votes. */
   startCampaign(id: NodeId): void {
     const asked = (): number =>
-      this.network.filter(({ from, message }) => from === id && message.type === "PreVote").length;
+      this.inFlight.filter(({ from, message }) => from === id && message.type === "PreVote").length;
     const [askedBefore, { currentTerm }] = [asked(), this.view(id)];
     for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
       this.step(id, (core) => core.tick());

@@ -49,11 +49,11 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   },
   duplicate: (cluster, line) => {
     const wanted = findMessages(cluster, line.words);
-    cluster.network.push(...wanted);
+    cluster.inFlight.push(...wanted);
     for (const posted of wanted) cluster.report(`${postedText(posted)} (twice)`);
   },
   network: (cluster) => {
-    for (const [at, posted] of cluster.network.entries()) {
+    for (const [at, posted] of cluster.inFlight.entries()) {
       cluster.report(`#${at + 1} ${postedText(posted)}`);
     }
   },
@@ -281,7 +281,7 @@ function changeMembers(cluster: ScenarioCluster, line: CommandLine): void {
 function takeMessages(cluster: ScenarioCluster, line: CommandLine): readonly InFlightMessage[] {
   const wanted = findMessages(cluster, line.words);
   if (wanted.length === 0) cluster.report("no such message");
-  cluster.network = cluster.network.filter((posted) => !wanted.includes(posted));
+  cluster.inFlight = cluster.inFlight.filter((posted) => !wanted.includes(posted));
   return wanted;
 }
 
@@ -296,13 +296,13 @@ function findMessages(
   const numbers = words.filter((word) => word.startsWith("#")).map((word) => Number(word.slice(1)));
   if (numbers.length > 0) {
     return numbers.map((number) => {
-      const posted = cluster.network[number - 1];
+      const posted = cluster.inFlight[number - 1];
       if (posted === undefined) throw new Error(`there is no message #${number}`);
       return posted;
     });
   }
   const names = words.filter((word) => word !== "first");
-  const named = cluster.network.filter((posted) => names.every((word) => isNamed(posted, word)));
+  const named = cluster.inFlight.filter((posted) => names.every((word) => isNamed(posted, word)));
   return words.includes("first") ? named.slice(0, 1) : named;
 }
 

@@ -18,10 +18,16 @@ const middle = await issueTestCertificate({
   name: "middle",
   isCa: true,
   issuer: root,
-  days: [-1, 1000],
+  validityDays: [-1, 1000],
 });
 const nodeWith = (wanted: Partial<CertificateOptions> = {}): Promise<CertificateAndKey> =>
-  issueTestCertificate({ name: "n1", issuer: root, uris: [N1], days: [-1, 365], ...wanted });
+  issueTestCertificate({
+    name: "n1",
+    issuer: root,
+    uris: [N1],
+    validityDays: [-1, 365],
+    ...wanted,
+  });
 const node = await nodeWith();
 
 function filesOf({ cert, key }: CertificateAndKey, more = {}): Record<string, string> {
@@ -59,10 +65,10 @@ test("external CA: a new certificate takes effect only once its matching key is 
 });
 
 test("external CA: a certificate that is not yet valid is loaded once its validity period starts", async (t) => {
-  const files = new WatchedFiles(t, filesOf(await nodeWith({ days: [-0.9, 365] })));
+  const files = new WatchedFiles(t, filesOf(await nodeWith({ validityDays: [-0.9, 365] })));
   files.wallMs -= DAY_MS / 2;
   const material = await files.open();
-  const next = await nodeWith({ days: [-0.1, 365] });
+  const next = await nodeWith({ validityDays: [-0.1, 365] });
   for (const [name, text] of Object.entries(filesOf(next))) files.write(name, text);
   await files.poll();
   assert.match(material.warnings.join(), /is valid only from/u);
@@ -85,9 +91,9 @@ test("external CA: a new revocation list takes effect, even if it revokes this n
 test("external CA: a node warns of upcoming expiry, except for a fresh short-lived certificate", async (t) => {
   const warningsOf = (files: Record<string, string>): Promise<string[]> =>
     checkTlsMaterial(new WatchedFiles(t, files).config, TODAY_MS);
-  assert.deepEqual(await warningsOf(filesOf(await nodeWith({ days: [-1, 1] }))), []);
-  const ca = await issueTestCertificate({ name: "ca", isCa: true, days: [-900, 179] });
-  const leaf = await nodeWith({ issuer: ca, days: [-300, 29] });
+  assert.deepEqual(await warningsOf(filesOf(await nodeWith({ validityDays: [-1, 1] }))), []);
+  const ca = await issueTestCertificate({ name: "ca", isCa: true, validityDays: [-900, 179] });
+  const leaf = await nodeWith({ issuer: ca, validityDays: [-300, 29] });
   const more = { "tls-ca": ca.cert, "tls-crl": await revocationList(ca, [], [-30, 6]) };
   assert.match(
     (await warningsOf(filesOf(leaf, more))).join("\n"),
@@ -99,7 +105,7 @@ test("external CA: a node does not start with TLS files that its peers would ref
   const stranger = await issueTestCertificate({ name: "root", isCa: true });
   const below = await nodeWith({ issuer: middle });
   const chained = { ...below, cert: below.cert + middle.cert };
-  const expiredCa = await issueTestCertificate({ name: "old", isCa: true, days: [-9, -1] });
+  const expiredCa = await issueTestCertificate({ name: "old", isCa: true, validityDays: [-9, -1] });
   const locked = { type: "pkcs8", format: "pem", cipher: "aes-128-cbc", passphrase: "x" } as const;
   const encrypted = createPrivateKey(node.key).export(locked).toString();
   const garbled = "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n";
@@ -116,7 +122,11 @@ test("external CA: a node does not start with TLS files that its peers would ref
       "tls-cert",
       /n1 and .*admin/u,
     ],
-    [filesOf(await nodeWith({ days: [-9, -1] })), "tls-cert", /a certificate that expired on/u],
+    [
+      filesOf(await nodeWith({ validityDays: [-9, -1] })),
+      "tls-cert",
+      /a certificate that expired on/u,
+    ],
     [
       filesOf(await nodeWith({ usages: ["serverAuth"] })),
       "tls-cert",

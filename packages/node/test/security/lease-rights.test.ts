@@ -152,7 +152,7 @@ test("leases: a transaction is refused as 'tooLarge' if it would need permission
 test("leases: permission checks are cached even while a large write is changing the lease's keys", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
-  leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);
+  leases.keysBeforePendingWrite = new Map([["1", new Set(Array(100).keys())]]);
   let count = 0;
   const passes = (): boolean => ++count > 0;
   assert.ok(leases.everyKey("1", passes, passes) && leases.everyKey("1", passes, passes));

@@ -141,7 +141,8 @@ test("while a restarted node replays its log, only the admin's requests are acce
     },
   }).access;
   const codeFor = (principal: Principal | null): string | undefined =>
-    policy.judge({ type: "ReadAccess", requestId: 1 }, { ...contextOf().caller, principal })?.code;
+    policy.authorize({ type: "ReadAccess", requestId: 1 }, { ...contextOf().caller, principal })
+      ?.code;
   const user = { kind: "user", name: "u", credential: { kind: "password", version: 1 } } as const;
   assert.deepEqual([user, null, { kind: "admin" } as const].map(codeFor), [
     "behind",

@@ -99,7 +99,7 @@ test("PortSecurity: a node without a certificate closes all connections once TLS
   const [own, other] = [await openPort(t, { tls: null, flags }), await openPort(t)];
   const [inbound, outbound] = [await own.connect(), await other.dialedBy(own.port)];
   flags.isTlsRequired = true;
-  own.port.enforce();
+  own.port.enforceTlsRequirement();
   await until("both to close", () => inbound.closed !== null && !outbound.isOpen);
   await assert.rejects(own.connect(), /started without a certificate.*--cluster-key/u);
   assert.equal((await other.dialedBy(own.port)).isOpen, false);

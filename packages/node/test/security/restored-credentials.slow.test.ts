@@ -230,7 +230,7 @@ test("restore: a leader that is still catching up replies 'notReady' if a client
   const { policy } = node.access;
   const codes = [1, 2].map((term) => {
     policy.onApplied({ index: term, term, kind: "command", data: new Uint8Array(0) });
-    return policy.judge({ ...putOf("key"), requestId: 1 } as ClientRequest, caller)?.code;
+    return policy.authorize({ ...putOf("key"), requestId: 1 } as ClientRequest, caller)?.code;
   });
   assert.deepEqual(codes, ["notReady", undefined]);
 });

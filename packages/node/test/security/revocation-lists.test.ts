@@ -135,8 +135,17 @@ test("revocation: different notations of a serial number normalize to the same v
 });
 
 /** Another certificate for the name and key of `middle`. */
-function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<CertificateAndKey> {
-  return issueTestCertificate({ name: "middle", isCa: true, issuer, key: middle.key, days });
+function twinOfMiddle(
+  validityDays: readonly [number, number],
+  issuer = root,
+): Promise<CertificateAndKey> {
+  return issueTestCertificate({
+    name: "middle",
+    isCa: true,
+    issuer,
+    key: middle.key,
+    validityDays,
+  });
 }
 
 const MIDDLE_REVOKED = [await revocationList(root, [middle]), await revocationList(middle, [])];
@@ -153,7 +162,7 @@ test("trust: a CA cannot escape revocation through a second certificate that is 
     name: "root",
     isCa: true,
     key: root.key,
-    days: [-9, -2],
+    validityDays: [-9, -2],
   });
   assert.equal(accepts([leaf], [expiredRoot, middle], []), false);
   assert.equal(accepts([leaf], [expiredRoot, root, middle], []), true);
@@ -210,14 +219,22 @@ test("trust: a connection closes once all of its CA's certificates are revoked o
 
 test("trust: the certificate check agrees with a real TLS handshake on issuers that lack basicConstraints", async () => {
   const roots = ["version1", "keyCertSign", "netscapeCa"] as const;
-  for (const instead of [...roots, "nothing", "digitalSignature", undefined] as const) {
-    const wanted = { name: "old", ...(instead === undefined ? {} : { instead }) };
+  for (const insteadOfBasicConstraints of [
+    ...roots,
+    "nothing",
+    "digitalSignature",
+    undefined,
+  ] as const) {
+    const wanted = {
+      name: "old",
+      ...(insteadOfBasicConstraints === undefined ? {} : { insteadOfBasicConstraints }),
+    };
     const [own, issued] = [
       await issueTestCertificate(wanted),
       await issueTestCertificate({ ...wanted, issuer: root }),
     ];
     const cases = [
-      [own, [own], roots.some((each) => each === instead)],
+      [own, [own], roots.some((each) => each === insteadOfBasicConstraints)],
       [own, [root], false],
       [issued, [root], false],
       [issued, [root, issued], false],
@@ -226,8 +243,8 @@ test("trust: the certificate check agrees with a real TLS handshake on issuers t
       const leaf = await leafOf(issuer, "07");
       const ca = cas.map(({ cert }) => cert);
       const refusal = await trialHandshake({ ca, cert: leaf.cert + issuer.cert, key: leaf.key });
-      assert.equal(refusal === null, isValid, `${instead}: ${refusal}`);
-      assert.equal(accepts([leaf, issuer], cas, []), isValid, String(instead));
+      assert.equal(refusal === null, isValid, `${insteadOfBasicConstraints}: ${refusal}`);
+      assert.equal(accepts([leaf, issuer], cas, []), isValid, String(insteadOfBasicConstraints));
     }
   }
 });

@@ -28,7 +28,7 @@ function leaderWith(address: string, answers: (address: string, nowMs: number) =
   const node = testNode({ clock });
   node.transport.callOf = () =>
     clientHello({ bootId: state.bootId, advertiseAddress: "advertised:1" });
-  node.probe.ask = (_id, probed) =>
+  node.probe.probe = (_id, probed) =>
     Promise.resolve(
       answers(probed, clock.nowMs())
         ? { kind: "answered", hello: clientHello() }

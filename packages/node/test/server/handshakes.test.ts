@@ -10,7 +10,7 @@ import {
 } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import type { RaftDriver } from "../../src/driver/raft-driver.ts";
-import type { AppliedRevisions } from "../../src/membership/forked-lineage.ts";
+import type { AppliedHistory } from "../../src/membership/forked-lineage.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { findForkRevision } from "../../src/membership/forked-lineage.ts";
 import type { NodeAssembly } from "../../src/server/node-assembly.ts";
@@ -30,7 +30,7 @@ function helloOfN2(incarnation: string, origin: string): Hello {
 }
 
 interface NodeSetup extends Omit<TestNodeOptions, "store"> {
-  readonly store?: AppliedRevisions;
+  readonly store?: AppliedHistory;
   readonly inboundOf?: () => Pick<Connection, "remoteHello" | "confirmAlive">[];
   readonly recheck?: TcpTransport["recheck"];
   readonly readIndex?: RaftDriver<unknown>["readIndex"];
@@ -85,18 +85,18 @@ test("handshakes: a node with an empty log adopts the cluster identity of the fi
   });
   const term = { term: 1, leaderId: "n2" };
   const vote = { type: "RequestVote", candidateId: "n2", lastLogIndex: 1, lastLogTerm: 1 } as const;
-  handshakes.received("n2", { ...vote, term: 1, leadershipTransfer: false });
+  handshakes.adoptLineageIfNew("n2", { ...vote, term: 1, leadershipTransfer: false });
   assert.equal(handshakes.hello("n2", false).origin, undefined, "a vote brings no entry");
 
   const place = { prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 0 };
   const append = { type: "AppendEntries", ...term, ...place, entries: [] } as const;
-  handshakes.received("n2", append);
+  handshakes.adoptLineageIfNew("n2", append);
   assert.equal(handshakes.hello("n2", false).origin, "ours");
   const [validate] = validators;
   assert.equal(validate?.(helloOfN2("n2-data", "theirs"))?.code, "otherHistory", "met before that");
   lastLogIndex = 1;
   origin = "theirs";
-  handshakes.received("n2", append);
+  handshakes.adoptLineageIfNew("n2", append);
   assert.equal(handshakes.hello("n2", false).origin, "ours", "once and for all");
 });
 
@@ -125,7 +125,7 @@ function nodeThatKnowsN2(options: NodeSetup = {}) {
       store: { epochs: [FIRST_EPOCH], revision: 9 },
       view: () => viewOf({ configuration, origin, ...at }),
       rows,
-      onContradicted: (fork) => forks.push(fork),
+      onCommittedLogConflict: (fork) => forks.push(fork),
       ...options,
     });
   const replyTo = async (
@@ -192,9 +192,9 @@ test("handshakes: a node disconnects a peer when catching up reveals that their 
   assert.equal(await replyTo(hello, handshakes), "admitted");
   const log = { candidateId: "n2", lastLogIndex: 9, lastLogTerm: 9, leadershipTransfer: false };
   const request = { type: "RequestVote", term: 9, ...log } as const;
-  assert.ok(handshakes.admits("n2", request));
+  assert.ok(handshakes.admitsMessage("n2", request));
   store.revision = 9;
-  assert.ok(!handshakes.admits("n2", request));
+  assert.ok(!handshakes.admitsMessage("n2", request));
   assert.deepEqual(closed, ["wrongNode"]);
   clock.pass(3001);
   assert.deepEqual(forks, [], "only a new hello shows whether n2 still has a leader");

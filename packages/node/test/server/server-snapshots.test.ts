@@ -4,7 +4,7 @@ import { ALL_KEYS, QuorateClient } from "@quorate/client/lib";
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { MAGIC, PREAMBLE_BYTES } from "../../src/kv/encoding/snapshot-format.ts";
-import { formatOf, NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
+import { formatNumberOfLevel, NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import { openDirectory } from "../../src/server/open-directory.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
@@ -83,14 +83,18 @@ test("server: startup fails with a suggested fix if the snapshot is from another
     return bytes;
   };
   const cases = [
-    [preamble(MAGIC, formatOf(1) - 1), "otherFormat", /another version.*Start the node with/u],
     [
-      preamble(MAGIC, formatOf(NEWEST_LEVEL) + 1),
+      preamble(MAGIC, formatNumberOfLevel(1) - 1),
       "otherFormat",
       /another version.*Start the node with/u,
     ],
     [
-      preamble(1, formatOf(1)),
+      preamble(MAGIC, formatNumberOfLevel(NEWEST_LEVEL) + 1),
+      "otherFormat",
+      /another version.*Start the node with/u,
+    ],
+    [
+      preamble(1, formatNumberOfLevel(1)),
       "damaged",
       /not a snapshot of a key-value store.*replace this node/u,
     ],

@@ -14,7 +14,7 @@ import {
 } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 import { eventually } from "@quorate/testkit/eventually";
-import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
@@ -446,7 +446,7 @@ test("server: a delayed read returns a matching value and version even if the ke
 
 test("server: configuration fields inherited from a prototype take effect", async (t) => {
   const [parsed] = await localConfigs(t, 1);
-  const storeLimits = { ...STORE_LIMITS, maxBytes: 1_000_000 };
+  const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: 1_000_000 };
   const config = Object.create({ ...parsed, storeLimits, allowFaults: true }) as typeof parsed;
   const { storeMaxBytes, faultsAllowed } = (await startOne(t, config)).status();
   assert.deepEqual([storeMaxBytes, faultsAllowed], [1_000_000, true]);

@@ -11,7 +11,7 @@ function linesOfReplay(entryMs: number): string[] {
   clock.pass(5000);
   for (let index = 11; index <= 40; index += 1) {
     clock.pass(entryMs);
-    replay.applied(index);
+    replay.onApplied(index);
   }
   return lines;
 }

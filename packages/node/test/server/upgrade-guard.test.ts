@@ -18,13 +18,13 @@ function guarded(entries: readonly LogEntry[] = []) {
       persist: () => void calls.push("persist"),
     },
   });
-  const { guard } = node;
+  const { upgradeGuard } = node;
   node.store.apply({ ...UPGRADE, index: 1, data: encodeCommand({ kind: "upgrade", level: 6 }) });
-  node.transport.recheck = () => void calls.push(`peers need ${guard.level}`);
-  const storage = guard.around(node.directory);
+  node.transport.recheck = () => void calls.push(`peers need ${upgradeGuard.level}`);
+  const storage = upgradeGuard.wrapStorage(node.directory);
   const append = (entry: LogEntry): void =>
     storage.persist({ sequence: 1, hardState: null, entries: [entry] }, () => undefined);
-  return { guard, calls, append };
+  return { guard: upgradeGuard, calls, append };
 }
 
 test("format upgrade: the data directory's format version is raised before the log entry for the upgrade is persisted", () => {

@@ -5,7 +5,12 @@ import { checkAddress } from "../../src/membership/address-check.ts";
 import type { ProbeResult } from "../../src/membership/member-probe.ts";
 import { clientHello } from "../server/raw-client.ts";
 
-const NEW_ADDRESS: NewAddress = { id: "n2", address: "b:1", isNewcomer: false, takenBy: null };
+const NEW_ADDRESS: NewAddress = {
+  id: "n2",
+  address: "b:1",
+  isNewMember: false,
+  currentOwner: null,
+};
 const KNOWN = { incarnation: "i2", bootNumber: 3, bootId: "b3" };
 const N2 = clientHello({ role: "peer", from: "n2", ...KNOWN });
 const NO_ANSWER: ProbeResult = { kind: "noAnswer", code: "refused", reason: "is free" };
@@ -23,7 +28,7 @@ function checkResult(
 ): string {
   const whole =
     "kind" in answer ? answer : { kind: "answered" as const, hello: { ...N2, ...answer } };
-  const facts = { answer: whole, known: KNOWN, force, hasOrigin };
+  const facts = { probeResult: whole, knownIdentity: KNOWN, force, hasOrigin };
   const verdict = checkAddress({ ...NEW_ADDRESS, ...place }, facts);
   return verdict.kind === "fine" ? ["fine", ...verdict.steps].join(": ") : verdict.code;
 }
@@ -45,14 +50,14 @@ test("checkAddress: rejects a node whose data directory was wiped or copied", ()
 // Rules: 63
 test("checkAddress: refuses an address that belongs to another node, even with force", () => {
   for (const force of [false, true]) {
-    for (const isNewcomer of [false, true]) {
-      assert.equal(checkResult({ isNewcomer }, N3, force), "invalid");
+    for (const isNewMember of [false, true]) {
+      assert.equal(checkResult({ isNewMember }, N3, force), "invalid");
     }
-    assert.equal(checkResult({ takenBy: "n3" }, NO_ANSWER, force), "invalid");
+    assert.equal(checkResult({ currentOwner: "n3" }, NO_ANSWER, force), "invalid");
   }
   // Two machines have swapped addresses, and the member's own reply proves it.
   assert.match(
-    checkResult({ takenBy: "n3" }, {}),
+    checkResult({ currentOwner: "n3" }, {}),
     /^fine: this was the address of n3: update that member too/u,
   );
 });
@@ -63,12 +68,12 @@ test("checkAddress: moving an existing member to an unreachable address requires
     checkResult({}, NO_ANSWER, true),
     /^fine: keep using n2's old address until it responds/u,
   );
-  assert.match(checkResult({ isNewcomer: true }, NO_ANSWER), /^fine: wait for n2 to be started/u);
+  assert.match(checkResult({ isNewMember: true }, NO_ANSWER), /^fine: wait for n2 to be started/u);
 });
 
 test("checkAddress: a cluster without a unique id requires a new node's log to be empty, unless forced", () => {
-  assert.equal(checkResult({ isNewcomer: true }, NO_ANSWER, false, false), "quorumAtRisk");
-  assert.match(checkResult({ isNewcomer: true }, NO_ANSWER, true, false), /^fine: wait for n2/u);
+  assert.equal(checkResult({ isNewMember: true }, NO_ANSWER, false, false), "quorumAtRisk");
+  assert.match(checkResult({ isNewMember: true }, NO_ANSWER, true, false), /^fine: wait for n2/u);
   const empty = { ...N2, isEmpty: true };
-  assert.equal(checkResult({ isNewcomer: true }, empty, false, false), "fine");
+  assert.equal(checkResult({ isNewMember: true }, empty, false, false), "fine");
 });

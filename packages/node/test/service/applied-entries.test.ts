@@ -99,7 +99,7 @@ test("ReadEntries: the reply size limit applies to transactions at their full, e
   } as const;
   const { records, indexes } = read(
     {},
-    encodeCommand(batch, { ...envelope, allowsGuardedWrites: true }),
+    encodeCommand(batch, { ...envelope, allowsCompactCasEncoding: true }),
   );
   assert.deepEqual(indexes, [13, 14, 15]);
   const steps = Buffer.from(encodeCommand(batch));

@@ -4,7 +4,7 @@ import { BackupDecoder } from "@quorate/wire/backup";
 import { ManualTime } from "@quorate/testkit/manual-time";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
 import type { BackupRequests } from "../../src/service/backup/backup-requests.ts";
 import type { RequestContext } from "../../src/service/request-context.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
@@ -37,7 +37,7 @@ class Node {
         termAt: () => 1,
       },
       store: store.machine,
-      config: { storeLimits: { ...STORE_LIMITS, ...limits } },
+      config: { storeLimits: { ...DEFAULT_STORE_LIMITS, ...limits } },
       budget: this.budget,
       clock: time.stack,
       wallMs: () => 1000 + time.stack.nowMs(),
@@ -86,7 +86,7 @@ class Node {
       this.store.put("k31", VALUE);
       const compactRevision = this.store.machine.revision;
       this.store.apply({ kind: "maintain", compactRevision, check: null });
-      this.backups.applied();
+      this.backups.onApplied();
     }
   }
 
@@ -173,7 +173,7 @@ test("when a node reaches its memory limit, it aborts a running backup to free m
 });
 
 test("old revisions that are kept only for a running backup do not count against the storage quota", () => {
-  const limits = { ...STORE_LIMITS, maxBytes: 2048 * KIB };
+  const limits = { ...DEFAULT_STORE_LIMITS, maxBytes: 2048 * KIB };
   const node = new Node(limits);
   const quota = new StoreQuota(node.store.machine, limits, node.backups);
   const put = { key: Uint8Array.of(1), value: VALUE, ifRevision: null, session: null };
@@ -201,7 +201,7 @@ test("a backup can be read only on the connection that opened it, and is release
 test("a backup fails when a snapshot replaces the store", () => {
   const node = new Node();
   const handle = node.open();
-  node.backups.restored();
+  node.backups.onSnapshotRestored();
   assert.throws(() => node.read(handle), { code: "behind" });
 });
 

@@ -14,8 +14,8 @@ export function contextOf({ sharesEntries = false } = {}): RequestContext {
     caller,
     sharesEntries,
     allowsForwarding: false,
-    onLineage: () => undefined,
+    onHistoryUpdate: () => undefined,
     whenWritable: (_requestId, build) => build(),
-    hold: () => () => undefined,
+    holdLaterRequests: () => () => undefined,
   };
 }

@@ -39,7 +39,7 @@ test("DiskSpace: takes one snapshot to free space as the disk runs low, unless t
     [1, true, 0],
   ] as const) {
     const { space, seen } = spaceOf(freeMib);
-    assert.deepEqual([space.isShort, seen], [isShort, { snapshots, isReserveHeld: !isShort }]);
+    assert.deepEqual([space.isLow, seen], [isShort, { snapshots, isReserveHeld: !isShort }]);
   }
 });
 
@@ -47,10 +47,10 @@ test("DiskSpace: when disk space is low, deleting a large value helps only after
   const { leader, space } = spaceOf(16.5);
   const { revision } = leader.do({ kind: "delete", key: bytes("large") });
   leader.clock.pass(1000);
-  assert.equal(space.isShort, true);
+  assert.equal(space.isLow, true);
   leader.do({ kind: "maintain", compactRevision: revision, check: null });
   leader.clock.pass(1000);
-  assert.equal(space.isShort, false);
+  assert.equal(space.isLow, false);
 });
 
 test("DiskSpace: a node keeps its reserved space while another program is still filling the disk", () => {
@@ -66,7 +66,7 @@ test("DiskSpace: a node keeps its reserved space while another program is still 
 
 test("DiskSpace: a burst of writes cannot use more disk space than was free at the last check", () => {
   const { space } = spaceOf(30);
-  const admitted = Array.from({ length: 64 }, () => space.admit(MIB)).filter(Boolean);
+  const admitted = Array.from({ length: 64 }, () => space.tryAdmitWrite(MIB)).filter(Boolean);
   assert.equal(admitted.length, 11);
 });
 
@@ -74,22 +74,22 @@ test("DiskSpace: a snapshot that hits a disk quota marks disk space as low, and 
   const { leader, space, seen } = spaceOf(500);
   space.ranOut();
   leader.clock.pass(4000);
-  assert.deepEqual([space.isShort, seen.snapshots], [true, 0]);
+  assert.deepEqual([space.isLow, seen.snapshots], [true, 0]);
   leader.clock.pass(1500);
-  assert.deepEqual([space.isShort, seen.snapshots], [true, 1]);
+  assert.deepEqual([space.isLow, seen.snapshots], [true, 1]);
 });
 
 test("DiskSpace: an incoming snapshot that does not fit is refused and marks disk space as low", () => {
   const { space } = spaceOf(100);
-  assert.deepEqual([space.tryReceive(200 * MIB), space.isShort], [false, true]);
-  assert.deepEqual([space.tryReceive(20 * MIB), space.isShort], [true, false]);
+  assert.deepEqual([space.tryReceive(200 * MIB), space.isLow], [false, true]);
+  assert.deepEqual([space.tryReceive(20 * MIB), space.isLow], [true, false]);
 });
 
 test("DiskSpace: a node low on disk space advertises half of its free space as available for new log entries", () => {
   const { leader, space, disk } = spaceOf(10);
   const entries = [{ index: 1, term: 1, kind: "command", data: new Uint8Array(MIB - 32) }] as const;
   for (const windowMib of [5, 4, 3, 2, 1, 0, 0]) {
-    assert.equal(space.report().windowBytes, windowMib * MIB);
+    assert.equal(space.reportForLeader().windowBytes, windowMib * MIB);
     disk.freeMib -= 1;
     space.onPersisted({ sequence: 1, hardState: null, entries });
     leader.clock.pass(10);
@@ -97,6 +97,6 @@ test("DiskSpace: a node low on disk space advertises half of its free space as a
 });
 
 test("DiskSpace: a separate disk for the Raft log needs only 16 MiB free", () => {
-  assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isShort, true);
-  assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isShort, false);
+  assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isLow, true);
+  assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isLow, false);
 });

@@ -48,7 +48,7 @@ class Leader {
 
   /** Returns the replies that were sent meanwhile. */
   commit(index = this.node.log.size): string[] {
-    this.node.router.stepped(index);
+    this.node.router.onStep(index);
     return this.replies.splice(0);
   }
 

@@ -128,7 +128,7 @@ for (const [later, code] of [
 /** A node whose log has used all that its snapshot has released. `passed` lists what got a reply. */
 function duringSnapshot(role: Role) {
   const clock = new SimClock();
-  const logGrowth = { snapshotIndex: 1, appliedBytes: 1000, releasedBytes: 1000 };
+  const logGrowth = { snapshotIndex: 1, appliedBytes: 1000, allowedSoFarBytes: 1000 };
   const router = routerOf(role, () => "ok", { logGrowth }, clock);
   const passed: string[] = [];
   const put = (address: string, ...sizes: number[]) => {
@@ -150,7 +150,7 @@ test("RequestRouter: during a snapshot, heavy writers are served round-robin and
   put("c", 1);
   assert.deepEqual(passed.splice(0), ["c 1"]);
   for (const expected of [["a 100000"], ["b 100000"], ["a 100001", "a 1"]]) {
-    logGrowth.releasedBytes += 100_000;
+    logGrowth.allowedSoFarBytes += 100_000;
     clock.pass(10);
     assert.deepEqual(passed.splice(0), expected);
   }

@@ -174,7 +174,7 @@ test("Housekeeper: history size and snapshot size stay bounded when snapshots ru
     onTaken: (_name, work) => sizes.push(work.bytes) > 0,
   });
   leader.onApplied = (entry) => {
-    taker.applied(entry);
+    taker.onEntryApplied(entry);
     taker.startIfDue();
   };
   for (let round = 0; round < 8; round++) {

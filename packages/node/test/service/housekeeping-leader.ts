@@ -72,7 +72,7 @@ export class Leader {
         supportedLevel: () => this.supportedLevel,
         anyServesEtcd: () => this.anyServesEtcd,
       },
-      hold: this.hold,
+      upgradeHold: this.hold,
     };
     this.housekeeper = new Housekeeper(this.#options);
     this.housekeeper.onStep(view, view);

@@ -52,8 +52,8 @@ test("a leader throttles replication to a follower that is low on disk space", (
     const configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
     const view = { role: "leader", configuration, peers } as RaftView;
     leader.onStep(view, view);
-    assert.equal(leader.outbound("n3", APPEND), isSent ? APPEND : null);
-    assert.notEqual(leader.outbound("n3", { ...APPEND, entries: [] }), null);
+    assert.equal(leader.filterOutbound("n3", APPEND), isSent ? APPEND : null);
+    assert.notEqual(leader.filterOutbound("n3", { ...APPEND, entries: [] }), null);
     node.driver.view = () => ({ ...view, firstLogIndex: 1 });
     assert.equal(leader.wouldNewSnapshotHelp(17 * MIB), !isSent);
     assert.equal(

@@ -51,32 +51,32 @@ async function startTextServer(t: TestContext, text: string): Promise<string> {
 }
 
 test("MemberProbe: returns the handshake message if the expected node replies", async (t) => {
-  const found = await newProbe().ask("n2", await startHelloServer(t, N2));
+  const found = await newProbe().probe("n2", await startHelloServer(t, N2));
   assert.deepEqual(found, { kind: "answered", hello: N2 });
 });
 
 test("MemberProbe: reports when a different node, cluster or program replies at the address", async (t) => {
   const probe = newProbe();
-  const n3 = await probe.ask("n2", await startHelloServer(t, { ...N2, from: "n3" }));
+  const n3 = await probe.probe("n2", await startHelloServer(t, { ...N2, from: "n3" }));
   assert.ok(n3.kind === "otherNode");
   assert.equal(n3.reason, "is n3, not n2");
-  const other = await probe.ask("n2", await startHelloServer(t, { ...N2, clusterId: "other" }));
+  const other = await probe.probe("n2", await startHelloServer(t, { ...N2, clusterId: "other" }));
   assert.ok(other.kind === "otherNode");
   assert.equal(other.reason, "is n2 of cluster other, not n2 of test");
-  const web = await probe.ask("n2", await startTextServer(t, "HTTP/1.1 400 Bad Request\r\n\r\n"));
+  const web = await probe.probe("n2", await startTextServer(t, "HTTP/1.1 400 Bad Request\r\n\r\n"));
   assert.ok(web.kind === "otherNode");
   assert.equal(web.hello, null);
 });
 
 test("MemberProbe: a closed port, a timeout and a server at its connection limit each count as no answer", async (t) => {
   const [port] = await freePorts(1);
-  const nobody = await newProbe().ask("n2", `127.0.0.1:${port}`);
+  const nobody = await newProbe().probe("n2", `127.0.0.1:${port}`);
   assert.ok(nobody.kind === "noAnswer");
   assert.equal(nobody.code, "refused");
-  const silent = await newProbe(20).ask("n2", await startHelloServer(t, null));
+  const silent = await newProbe(20).probe("n2", await startHelloServer(t, null));
   assert.ok(silent.kind === "noAnswer");
   assert.equal(silent.code, "timeout");
-  const full = await newProbe().ask(
+  const full = await newProbe().probe(
     "n2",
     await startHelloServer(t, {
       type: "HelloRefused",
@@ -92,9 +92,9 @@ test("MemberProbe: a closed port, a timeout and a server at its connection limit
 test("MemberProbe: limits the number of concurrent probes", async (t) => {
   const probe = newProbe(200);
   const silent = await startHelloServer(t, null);
-  const all = await Promise.all(Array.from({ length: 20 }, () => probe.ask("n2", silent)));
+  const all = await Promise.all(Array.from({ length: 20 }, () => probe.probe("n2", silent)));
   const codes = all.map((found) => (found.kind === "noAnswer" ? found.code : found.kind));
   assert.equal(codes.filter((code) => code === "busy").length, 4);
   assert.equal(codes.filter((code) => code === "timeout").length, 16);
-  assert.equal((await probe.ask("n2", await startHelloServer(t, N2))).kind, "answered");
+  assert.equal((await probe.probe("n2", await startHelloServer(t, N2))).kind, "answered");
 });

@@ -58,7 +58,7 @@ function setUp() {
   const node = testNode({ clock, view: () => state.view });
   const { membership } = node;
   node.driver.changeMembers = (target, _options, done) => void asked.push({ target, done });
-  node.probe.ask = () => Promise.resolve(state.answer);
+  node.probe.probe = () => Promise.resolve(state.answer);
   node.lag.isLagging = (id) => lagging.has(id);
   followEvents(node, ({ text }) => replaced.push(/^gave up .*?: (.*)/u.exec(text)?.[1] ?? null));
   /** Resolves once the leader has probed the address. */

@@ -4,7 +4,7 @@ import type { RangeRequest, WatchRequest } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import type { Clock } from "../../src/ports/clock.ts";
-import { TURN_WORK } from "../../src/ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../src/ports/work.ts";
 import { ReadPacer } from "../../src/service/reads/read-pacer.ts";
 import type { Interval } from "../../src/service/watch/interval-tree.ts";
 import { IntervalTree } from "../../src/service/watch/interval-tree.ts";
@@ -71,7 +71,10 @@ test("ReadPacer: concurrent scans are spread over event loop iterations, round-r
   send("point", { ...SCAN, ...only(keyAt("k", 1)) }, 1);
   assert.equal(served.at(-1), "point");
   do {
-    assert.ok(machine.work - work < 1.1 * TURN_WORK, `${machine.work - work} in one iteration`);
+    assert.ok(
+      machine.work - work < 1.1 * WORK_BUDGET_PER_TURN,
+      `${machine.work - work} in one iteration`,
+    );
     ({ work } = machine);
   } while (loop.iterate());
   assert.equal(served.length, 502);
@@ -100,7 +103,7 @@ test("ReadPacer: a deferred scan does not run until its connection is writable",
   isWritable = true;
   const { work } = machine;
   for (const build of blocked) build();
-  assert.ok(machine.work - work < 2.1 * TURN_WORK);
+  assert.ok(machine.work - work < 2.1 * WORK_BUDGET_PER_TURN);
   while (loop.iterate());
   assert.equal(served, 200);
 });
@@ -157,9 +160,11 @@ test("WatchHub: when many keys change under thousands of watches, every watch ge
   const watches = new Watches(store);
   const all = times(5000, () => watches.open({ ...first("k", 1000), startRevision: 0 }));
   load(store, 1000);
-  watches.hub.applied();
+  watches.hub.onApplied();
   watches.loop.iterate();
-  assert.ok(all.reduce((sum, { pending }) => sum + (pending?.length ?? 0), 0) <= 500_000);
+  assert.ok(
+    all.reduce((sum, { pendingPositions }) => sum + (pendingPositions?.length ?? 0), 0) <= 500_000,
+  );
   watches.drain();
   assert.deepEqual(
     [...watches.events.values()],

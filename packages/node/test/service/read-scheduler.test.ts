@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { READ_SLICE_MS, ReadScheduler } from "../../src/api/native/read-scheduler.ts";
+import { READ_BUDGET_MS, ReadScheduler } from "../../src/api/native/read-scheduler.ts";
 
 test("ReadScheduler: clients that flood the node get limited time per event loop iteration, and do not starve other clients", () => {
   let nowMs = 0;
@@ -29,7 +29,7 @@ test("ReadScheduler: clients that flood the node get limited time per event loop
     const due = soon;
     soon = [];
     for (const fn of due) fn();
-    assert.ok(nowMs - startMs <= 2 * READ_SLICE_MS + 1, `a turn of ${nowMs - startMs} ms`);
+    assert.ok(nowMs - startMs <= 2 * READ_BUDGET_MS + 1, `a turn of ${nowMs - startMs} ms`);
     if (++turns === 2) assert.equal(modest.frames, 0);
   }
   assert.ok(floods.every(({ frames }) => frames === 0));

@@ -63,7 +63,7 @@ class Node {
         leaseRead: () => this.leaseIndex,
       },
     });
-    node.freshness.ageMs = () => this.ageMs;
+    node.readFreshness.ageMs = () => this.ageMs;
     const step = (): void => {
       node.clusterClock.onStep(live, live);
       this.clock.after(250, step);
@@ -191,11 +191,11 @@ function createFreshness(
   clock: SimClock,
   confirm: (done: (isConfirmed: boolean) => void) => void = () => undefined,
 ): ReadFreshness {
-  const { driver, freshness } = testNode({ clock });
+  const { driver, readFreshness } = testNode({ clock });
   const ready = { kind: "ready", readIndex: 5, appliedIndex: 5 } as const;
   const failed = { kind: "failed", code: "noLeader", leaderId: null } as const;
   driver.readIndex = (done) => confirm((isConfirmed) => done(isConfirmed ? ready : failed));
-  return freshness;
+  return readFreshness;
 }
 
 const HEARTBEAT: AppendEntries = appendEntries({
@@ -247,19 +247,19 @@ test("ReadFreshness: after a process stall, a follower's state counts as fresh o
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(clock, (done) => asked.push(done));
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
-  freshness.received("n2", HEARTBEAT, follower, 5);
+  freshness.onMessage("n2", HEARTBEAT, follower, 5);
   clock.pass(60_000);
   // It was in the socket for a minute.
-  freshness.received("n2", HEARTBEAT, follower, 5);
+  freshness.onMessage("n2", HEARTBEAT, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 60_300);
-  freshness.stepped(follower);
+  freshness.onStep(follower);
   asked.shift()?.(false);
   clock.pass(50);
-  freshness.stepped(follower);
+  freshness.onStep(follower);
   assert.equal(asked.length, 0, "it does not ask again at once");
   for (let turns = 0; turns < 6; turns += 1) {
     clock.pass(50);
-    freshness.stepped(follower);
+    freshness.onStep(follower);
   }
   clock.pass(20);
   asked.shift()?.(true);
@@ -271,16 +271,16 @@ test("ReadFreshness: after a partition, a follower's state counts as fresh only 
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(clock, (done) => asked.push(done));
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
-  freshness.received("n2", HEARTBEAT, follower, 5);
+  freshness.onMessage("n2", HEARTBEAT, follower, 5);
   for (let turns = 0; turns < 100; turns += 1) {
     clock.pass(50);
-    freshness.stepped(follower);
+    freshness.onStep(follower);
   }
-  freshness.received("n2", HEARTBEAT, follower, 5);
+  freshness.onMessage("n2", HEARTBEAT, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 5300);
-  freshness.stepped(follower);
+  freshness.onStep(follower);
   asked.shift()?.(true);
-  freshness.received("n2", HEARTBEAT, follower, 5);
+  freshness.onMessage("n2", HEARTBEAT, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 300);
 });
 
@@ -289,9 +289,9 @@ test("ReadFreshness: a new leader starts a ReadIndex round to find out how stale
   const freshness = createFreshness(new SimClock(), (done) => asked.push(done));
   const leader = viewOf({ role: "leader", currentTerm: 2 });
   assert.equal(freshness.ageMs(leader, 5), UNKNOWN_AGE_MS);
-  freshness.stepped(leader);
+  freshness.onStep(leader);
   assert.equal(asked.length, 1);
-  freshness.stepped({ ...leader, confirmedRound: 1 });
+  freshness.onStep({ ...leader, confirmedRound: 1 });
   assert.equal(freshness.ageMs({ ...leader, confirmedRound: 1 }, 5), 300);
 });
 
@@ -299,7 +299,7 @@ test("ReadFreshness: a leader's estimate of its staleness includes the time that
   const clock = new SimClock();
   const freshness = createFreshness(clock);
   const leader = viewOf({ role: "leader", currentTerm: 2, confirmedRound: 1 });
-  freshness.stepped(leader);
+  freshness.onStep(leader);
   assert.equal(freshness.ageMs(leader, 5), 300);
   clock.pass(5000);
   assert.equal(freshness.ageMs(leader, 5), 5300);
@@ -310,14 +310,14 @@ test("ReadFreshness: a follower's data is fresh only after it applies entries up
   const freshness = createFreshness(clock);
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
   assert.equal(freshness.ageMs(follower, 4), UNKNOWN_AGE_MS);
-  freshness.received("n2", HEARTBEAT, follower, 4);
+  freshness.onMessage("n2", HEARTBEAT, follower, 4);
   assert.equal(freshness.ageMs(follower, 4), UNKNOWN_AGE_MS);
   clock.pass(50);
-  freshness.applied(5);
+  freshness.onApplied(5);
   assert.equal(freshness.ageMs(follower, 5), 350);
-  freshness.received("n2", { ...HEARTBEAT, term: 1 }, follower, 5);
+  freshness.onMessage("n2", { ...HEARTBEAT, term: 1 }, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 350, "a leader of an earlier term knows nothing");
-  freshness.received("n2", HEARTBEAT, follower, 5);
+  freshness.onMessage("n2", HEARTBEAT, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 300);
 });
 

@@ -84,7 +84,7 @@ class Client {
   read(): void {
     this.isReading = true;
     this.unreadBytes = 0;
-    this.replies.drained();
+    this.replies.onDrain();
   }
 
   #send(bytes: number): number {

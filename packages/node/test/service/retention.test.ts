@@ -3,15 +3,15 @@ import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
-import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
-import { STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
+import { VERSION_OVERHEAD_BYTES } from "../../src/kv/mvcc/version-pins.ts";
+import { DEFAULT_STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { unconditional, filled, put, remove } from "../limits/operations.ts";
 import { bytes, Leader } from "./housekeeping-leader.ts";
 
 const MIB = 1024 * 1024;
-const LIMITS: StoreLimits = { ...STORE_LIMITS, maxBytes: MIB, historyRevisions: 1 };
+const LIMITS: StoreLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MIB, historyRevisions: 1 };
 
 function upgraded(limits: StoreLimits): Leader {
   const leader = new Leader(undefined, limits);
@@ -149,7 +149,7 @@ test("retention: history stays within the quota when tiny keys are repeatedly cr
     deletePrefix(leader, `${round}`);
     leader.clock.pass(300);
   }
-  assert.ok(leader.store.oldVersions.oldVersionCount * VERSION_BYTES < MIB);
+  assert.ok(leader.store.oldVersions.oldVersionCount * VERSION_OVERHEAD_BYTES < MIB);
 });
 
 for (const [name, limits, servesEtcd, mib, cause] of [
@@ -242,8 +242,8 @@ class Model {
         const isOld = (replacedAt ?? (isDeletion ? revision : -Infinity)) >= oldest;
         if (isOld) sizes.history += size;
         if (isDeletion) continue;
-        if (revision > oldest) sizes.puts += size + VERSION_BYTES;
-        if (replacedAt === undefined) sizes.keys += size + VERSION_BYTES;
+        if (revision > oldest) sizes.puts += size + VERSION_OVERHEAD_BYTES;
+        if (replacedAt === undefined) sizes.keys += size + VERSION_OVERHEAD_BYTES;
         if (replacedAt === undefined || isOld) sizes.pairs += size;
       }
     }
@@ -258,7 +258,7 @@ function drawLimits(random: SeededRandom): StoreLimits {
     ...(random.chance(0.3) ? { keyMinBytes: 256 } : {}),
     historyRevisions: 1,
     historyMs: 60_000,
-    historyBytes: random.chance(0.25) ? maxBytes / 5 : STORE_LIMITS.historyBytes,
+    historyBytes: random.chance(0.25) ? maxBytes / 5 : DEFAULT_STORE_LIMITS.historyBytes,
   };
 }
 

@@ -7,15 +7,15 @@ import { toGrpcStatus } from "../../src/api/etcd/errors.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import {
   leaseAndReplyLimits,
-  GUARANTEED_REPLIES,
-  STORE_LIMITS,
+  GUARANTEED_REPLIES_PER_SESSION,
+  DEFAULT_STORE_LIMITS,
 } from "../../src/kv/state/store-limits.ts";
 import { LEASE_IS_FULL } from "../../src/kv/transaction/transaction-run.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
 
-const TINY = { ...STORE_LIMITS, maxBytes: 1000 };
+const TINY = { ...DEFAULT_STORE_LIMITS, maxBytes: 1000 };
 const WINDOW = LIMITS.sessionWrites.value;
 const key = bytes("k");
 
@@ -59,7 +59,7 @@ class Leader extends StoreUnderTest {
 }
 
 test("the default storage quota is large enough for the maximum number of leases and of cached replies", () => {
-  const { leases, extraReplies } = leaseAndReplyLimits(STORE_LIMITS);
+  const { leases, extraReplies } = leaseAndReplyLimits(DEFAULT_STORE_LIMITS);
   assert.ok(leases >= LIMITS.leases.value);
   assert.ok(extraReplies >= LIMITS.sessions.value * WINDOW);
 });
@@ -92,7 +92,9 @@ test("a store at its lease limit refuses new leases until one ends", () => {
 
 test("every session can still send a few writes when the reply cache is full", () => {
   const leader = new Leader();
-  const full = Math.ceil(leaseAndReplyLimits(TINY).extraReplies / (WINDOW - GUARANTEED_REPLIES));
+  const full = Math.ceil(
+    leaseAndReplyLimits(TINY).extraReplies / (WINDOW - GUARANTEED_REPLIES_PER_SESSION),
+  );
   const [first = 0, second = 0] = Array.from({ length: full }, () => {
     const sessionId = leader.open();
     assert.equal(leader.burst(sessionId), WINDOW);
@@ -100,8 +102,11 @@ test("every session can still send a few writes when the reply cache is full", (
   });
   const { extraReplies } = leader.machine;
   const late = leader.open();
-  assert.equal(leader.burst(late), GUARANTEED_REPLIES);
-  assert.equal(leader.burst(late, 1 + GUARANTEED_REPLIES), GUARANTEED_REPLIES);
+  assert.equal(leader.burst(late), GUARANTEED_REPLIES_PER_SESSION);
+  assert.equal(
+    leader.burst(late, 1 + GUARANTEED_REPLIES_PER_SESSION),
+    GUARANTEED_REPLIES_PER_SESSION,
+  );
   assert.equal(leader.machine.extraReplies, extraReplies);
   const beyond = { sessionId: late, serial: 30, ackedBelow: 1 };
   assert.equal(leader.judge(beyond)?.code, "overloaded");
@@ -118,7 +123,10 @@ test("every session can still send a few writes when the reply cache is full", (
   assert.ok(leader.machine.hasReplyTo({ ...acknowledging, serial: WINDOW - 1 }));
   assert.equal(leader.judge(beyond), null);
   leader.apply({ kind: "closeSession", sessionId: second });
-  assert.equal(leader.machine.extraReplies, extraReplies - 2 * (WINDOW - GUARANTEED_REPLIES));
+  assert.equal(
+    leader.machine.extraReplies,
+    extraReplies - 2 * (WINDOW - GUARANTEED_REPLIES_PER_SESSION),
+  );
   leader.apply({ kind: "delete", key }, { atMs: 2000 });
   assert.equal(leader.machine.extraReplies, 0);
 });

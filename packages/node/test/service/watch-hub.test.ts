@@ -50,19 +50,19 @@ class WatchUnderTest {
 
   put(key: string, value = "v"): void {
     this.store.put(key, value);
-    this.hub.applied();
+    this.hub.onApplied();
   }
 
   compact(revision: number): void {
     assert.equal(this.store.apply({ kind: "compact", revision }).kind, "compacted");
-    this.hub.applied();
+    this.hub.onApplied();
   }
 
   /** A snapshot of `other` takes the place of the state. */
   install(other: StoreUnderTest): void {
     restoreInto(this.store.machine, readAll(other.machine.snapshot()), 4000);
     this.store.index = other.index;
-    this.hub.restored();
+    this.hub.onSnapshotRestored();
   }
 }
 
@@ -221,7 +221,7 @@ test("WatchHub: a slow reader gets all events of a large transaction despite com
   const success = keys.map((key) => ({ ...put, key, prevKv: false }));
   for (let at = 1; at <= 2; at++) {
     watch.store.apply({ kind: "txn", transaction: { compare: [], success, failure: [] } });
-    watch.hub.applied();
+    watch.hub.onApplied();
   }
   const parts: WatchMessage[] = [];
   for (let message = watch.read(); message.length > 0; message = watch.read()) {
@@ -285,8 +285,10 @@ for (const startRevision of [0, 1]) {
 
     const { events } = nextOf(watch, first);
     assert.equal(events.length, 2);
-    for (const other of [first, ...others]) assert.equal(watch.hub.share(other, events), false);
-    assert.equal(watch.hub.share(same, events), true);
+    for (const other of [first, ...others]) {
+      assert.equal(watch.hub.tryShareEvents(other, events), false);
+    }
+    assert.equal(watch.hub.tryShareEvents(same, events), true);
     assert.equal(watch.hub.next(same), null);
     assert.equal(nextOf(watch, elsewhere).events, events, "the events are built once");
     assert.deepEqual(
@@ -302,11 +304,11 @@ test("WatchHub: a watcher does not reuse another watcher's message if that would
   const torn = opened(watch);
   watch.store.put("a", "x".repeat(300_000));
   watch.store.put("b", "");
-  watch.hub.applied();
+  watch.hub.onApplied();
   watch.clock.pass(0);
   const { events, revision } = nextOf(watch, whole);
   assert.equal(revision, 2);
-  assert.equal(watch.hub.share(torn, events), false, "it has yet to get revision 2");
+  assert.equal(watch.hub.tryShareEvents(torn, events), false, "it has yet to get revision 2");
   assert.equal(nextOf(watch, torn).revision, 1);
 });
 
@@ -362,13 +364,13 @@ test("WatchHub: a large revision is dispatched over several event loop iteration
   watch({ key: key(0), rangeEnd: key(3) });
   const last = watch({ key: key(3999), rangeEnd: NO_BYTES });
   store.apply({ kind: "txn", transaction: unconditional(remove(EVERYTHING)) });
-  hub.applied();
+  hub.onApplied();
   // It scans to the end of the revision before the dispatch gets there.
   const scanner = watch({ key: key(3998), rangeEnd: NO_BYTES }, store.machine.revision);
   let iterations = 0;
   for (; due.length > 0; iterations++) {
     for (const run of due.splice(0)) run();
-    if (iterations === 0) assert.equal(hub.standing(last), "behind");
+    if (iterations === 0) assert.equal(hub.syncState(last), "behind");
     ready.add(scanner);
     for (const watcher of ready) {
       ready.delete(watcher);
@@ -378,7 +380,7 @@ test("WatchHub: a large revision is dispatched over several event loop iteration
       received.set(watcher, { events, isPart: message.isPart });
     }
   }
-  assert.ok(iterations > 2 && hub.standing(last) === "current");
+  assert.ok(iterations > 2 && hub.syncState(last) === "current");
   assert.deepEqual(
     [...received.values()],
     [3, 1, 1].map((events) => ({ events, isPart: false })),

@@ -28,7 +28,7 @@ class Member {
     this.#loop = new StorageLoop(
       {
         report: (report) => assert.notEqual(report.kind, "failed"),
-        takeWaiting: () => null,
+        takeQueuedRequest: () => null,
         after: (delayMs, fn) => this.clock.after(delayMs, fn),
         nowMs: () => this.clock.nowMs(),
         random: new SeededRandom(name),

@@ -30,7 +30,7 @@ class AfterSnapshot {
     this.#loop = new StorageLoop(
       {
         report: (report) => assert.notEqual(report.kind, "failed"),
-        takeWaiting: () => null,
+        takeQueuedRequest: () => null,
         after: (_delayMs, fn) => {
           this.#timers.push(fn);
           return { cancel: () => {} };

@@ -58,7 +58,7 @@ for (const sizes of [
     const { cluster } = (await smallCluster(t, sizes)) ?? {};
     if (cluster === undefined) return;
     await fill(cluster);
-    for (const node of cluster.nodes) await node.end();
+    for (const node of cluster.nodes) await node.terminate();
     for (const node of cluster.nodes) node.launch();
     await cluster.leader();
     await deleteAndRecover(cluster);
@@ -84,7 +84,7 @@ test("full disk: a node restarts and can free space although an unrelated file h
     "the reserve",
     () => fs.statSync(reserve, { throwIfNoEntry: false })?.size === RESERVE_BYTES,
   );
-  await n1.end("SIGTERM");
+  await n1.terminate("SIGTERM");
   const { bavail, bsize } = fs.statfsSync(dirname(ballast));
   fs.writeFileSync(ballast, new Uint8Array(bavail * bsize));
   n1.launch();

@@ -10,14 +10,17 @@ import { SeededRandom } from "@quorate/wire/random";
 
 import { eventually } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot/snapshot-appender.ts";
+import {
+  DIRECT_BLOCK_BYTES,
+  PAGE_CACHED_PREFIX_BYTES,
+} from "../../src/storage/snapshot/snapshot-appender.ts";
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
 import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
 import { writeSnapshot } from "../contracts/snapshot-store.ts";
 
-const FIRST_BLOCK = CACHED_BYTES - HEADER_BYTES;
-const CONTENT = randomBytes(FIRST_BLOCK + 3 * BLOCK_BYTES + 1000);
+const FIRST_BLOCK = PAGE_CACHED_PREFIX_BYTES - HEADER_BYTES;
+const CONTENT = randomBytes(FIRST_BLOCK + 3 * DIRECT_BLOCK_BYTES + 1000);
 const skip = "O_DIRECT" in constants ? false : "this system has no O_DIRECT";
 
 function failure(code: string): Error {
@@ -37,7 +40,7 @@ class AppenderFixture {
 
   constructor(t: TestContext) {
     this.disk = new SnapshotDisk(temporaryFolder(t), this.failed.resolve);
-    this.store = new FileSnapshotStore(this.disk, { current: null, part: null });
+    this.store = new FileSnapshotStore(this.disk, { current: null, partialFile: null });
     t.after(() => this.store.close());
   }
 
@@ -72,7 +75,7 @@ class AppenderFixture {
     const random = new SeededRandom(`pieces of ${content.length}`);
     const pieces: Buffer[] = [];
     for (let at = 0; at < content.length; at += pieces.at(-1)?.length ?? 0) {
-      pieces.push(content.subarray(at, at + 1 + random.below(3 * BLOCK_BYTES)));
+      pieces.push(content.subarray(at, at + 1 + random.below(3 * DIRECT_BLOCK_BYTES)));
     }
     await writeSnapshot(this.store, 1, 1, pieces);
     const stored = readFileSync(this.disk.path("1-1.snap")).subarray(HEADER_BYTES);
@@ -87,8 +90,8 @@ class AppenderFixture {
         const outcome = (isDirect ? this.outcomes.shift() : null) ?? length;
         if (typeof outcome === "string") throw failure(outcome);
         const result = await write(bytes, offset, outcome, at);
-        const block = (at - CACHED_BYTES) / BLOCK_BYTES;
-        if (at + outcome > CACHED_BYTES) {
+        const block = (at - PAGE_CACHED_PREFIX_BYTES) / DIRECT_BLOCK_BYTES;
+        if (at + outcome > PAGE_CACHED_PREFIX_BYTES) {
           this.calls.push(`${isDirect ? "direct" : "cached"} ${block}`);
         }
         return result;
@@ -106,7 +109,7 @@ class AppenderFixture {
 }
 
 test("snapshot appender: content that ends at or near a block boundary is stored intact", async (t) => {
-  for (const edge of [FIRST_BLOCK, FIRST_BLOCK + 2 * BLOCK_BYTES]) {
+  for (const edge of [FIRST_BLOCK, FIRST_BLOCK + 2 * DIRECT_BLOCK_BYTES]) {
     for (const off of [-1, 0, 1]) {
       await new AppenderFixture(t).write(CONTENT.subarray(0, edge + off));
     }
@@ -136,7 +139,7 @@ test(
   { skip },
   async (t) => {
     const scene = new AppenderFixture(t).watch(t);
-    scene.outcomes = ["ENOMEM", BLOCK_BYTES, 100, "EINVAL"];
+    scene.outcomes = ["ENOMEM", DIRECT_BLOCK_BYTES, 100, "EINVAL"];
     await scene.write();
     assert.deepEqual(scene.writes, ["direct 0", "direct 1", "cached 1", "cached 2", "cached 3"]);
   },
@@ -188,7 +191,7 @@ test(
       await using probe = await promises.open(scene.disk.path("probe"), flags);
       const allocate: (bytes: number, alignment: number) => Buffer =
         Buffer.allocUnsafeSlow.bind(Buffer);
-      await probe.write(allocate(BLOCK_BYTES, BLOCK_BYTES).fill(0));
+      await probe.write(allocate(DIRECT_BLOCK_BYTES, DIRECT_BLOCK_BYTES).fill(0));
     } catch {
       return t.skip("this file system or this Node.js has no direct writes");
     }

@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
-import { findSnapshots } from "../../src/storage/snapshot/find-snapshots.ts";
+import { findAndPruneSnapshots } from "../../src/storage/snapshot/find-snapshots.ts";
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 import { HEADER_BYTES, verifyContent } from "../../src/storage/snapshot/snapshot-file.ts";
 import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
@@ -21,7 +21,7 @@ const CONTENT = Buffer.alloc(100, "snapshot");
 
 function openStore(t: TestContext, onFailure: (error: Error) => void = assert.ifError) {
   const disk = new SnapshotDisk(temporaryFolder(t), onFailure);
-  const store = new FileSnapshotStore(disk, { current: null, part: null });
+  const store = new FileSnapshotStore(disk, { current: null, partialFile: null });
   t.after(() => store.close());
   const files = (): string[] => fs.readdirSync(disk.folder);
   const switchTo = async (index: number): Promise<void> => {
@@ -70,9 +70,9 @@ test("snapshot files: a received snapshot stays on disk if storage closes while 
   assert.equal(syncs.mock.callCount(), 1);
   receiver.finish(() => assert.fail("finished after the stop"));
   await store.close();
-  const { part } = await findSnapshots(disk.folder, pointAt(0, 0), null);
-  await part?.handle?.close();
-  assert.equal(part?.storedBytes, content.length);
+  const { partialFile } = await findAndPruneSnapshots(disk.folder, pointAt(0, 0), null);
+  await partialFile?.handle?.close();
+  assert.equal(partialFile?.storedBytes, content.length);
 });
 
 test("snapshot files: closing one reader twice does not close the file for another reader", async (t) => {
@@ -115,7 +115,7 @@ test("snapshot files: ENOSPC in an abandoned snapshot does not abort the next sn
   });
   const startAt = (index: number): void => {
     taker.reset();
-    taker.applied({ index, term: 1, kind: "command", data: CONTENT });
+    taker.onEntryApplied({ index, term: 1, kind: "command", data: CONTENT });
     taker.startIfDue();
   };
   startAt(5);
@@ -146,7 +146,7 @@ test("snapshot files: a file that is truncated while being read fails verificati
 test("snapshot files: a dangling symlink named like a partial snapshot is removed at startup", async (t) => {
   const { disk, files } = openStore(t);
   fs.symlinkSync("gone", disk.path("5-1.snap.00.part"));
-  assert.equal((await findSnapshots(disk.folder, pointAt(0, 0), null)).part, null);
+  assert.equal((await findAndPruneSnapshots(disk.folder, pointAt(0, 0), null)).partialFile, null);
   assert.deepEqual(files(), []);
 });
 

@@ -17,7 +17,7 @@ function openLoop(t: TestContext) {
   const loop = new StorageLoop(
     {
       report: ({ kind }) => void (kind === "size" || reports.push(kind)),
-      takeWaiting: () => null,
+      takeQueuedRequest: () => null,
       after: (delayMs, fn) => clock.after(delayMs, fn),
       nowMs: () => clock.nowMs(),
       random: new SeededRandom("loop"),

@@ -6,7 +6,7 @@ import { decodeEntries } from "@quorate/wire";
 import { eventually } from "@quorate/testkit/eventually";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import {
-  channelMemory,
+  allocateChannelMemory,
   RequestReceiver,
   RequestSender,
 } from "../../src/storage/thread/thread-channel.ts";
@@ -23,7 +23,7 @@ function batchAt(index: number, count = 1, bytes = 200): PersistBatch {
 test("thread channel: shared-memory batches and port messages arrive intact and in order", (t) => {
   const { port1, port2 } = new MessageChannel();
   t.after(() => port1.close());
-  const memory = channelMemory();
+  const memory = allocateChannelMemory();
   const sender = new RequestSender(port1, memory);
   const receiver = new RequestReceiver(port2, memory);
   const expect = (batch: PersistBatch, isShared: boolean): void => {
@@ -51,7 +51,7 @@ test("thread channel: shared-memory batches and port messages arrive intact and 
 test("thread channel: a batch sent just before the receiver stops polling is still received", async (t) => {
   const { port1, port2 } = new MessageChannel();
   t.after(() => port1.close());
-  const memory = channelMemory();
+  const memory = allocateChannelMemory();
   const sender = new RequestSender(port1, memory);
   let taken = 0;
   new RequestReceiver(port2, memory).listen(() => {
@@ -88,7 +88,7 @@ test("thread channel: a batch is delivered under every interleaving of the sendi
   for (let step = 0, wasReached = true; wasReached; step++) {
     const { port1, port2 } = new MessageChannel();
     t.after(() => port1.close());
-    const memory = channelMemory();
+    const memory = allocateChannelMemory();
     let wakeUps = 0;
     const sender = new RequestSender({ postMessage: () => (wakeUps += 1) }, memory);
     let taken = 0;

@@ -63,7 +63,7 @@ test(`big store: with ${KEYS} keys of 256 bytes, a new member joins from a snaps
     (await cluster.status(newcomer)).keyCount === KEYS ? true : null,
   );
 
-  await newcomer.end("SIGTERM");
+  await newcomer.terminate("SIGTERM");
   const restarting = realTimeMs();
   newcomer.launch();
   await eventually("the restarted member to serve", async () => {

@@ -24,7 +24,7 @@ for (const way of ["log", "snapshot"] as const) {
     const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "load" });
     t.after(() => client.close());
     const stopped = cluster.otherThan(await cluster.leader());
-    await stopped.end("SIGTERM");
+    await stopped.terminate("SIGTERM");
 
     const keyOf = (number: number): string => `key-${number % 5000}`;
     await new Load(client, { writers: 256, count: MISSED, keyOf, value: VALUE }).done();

@@ -90,7 +90,7 @@ test(`no write is lost or duplicated by ${KILLS} SIGKILLs during compactions and
     );
   };
   const crash = async (): Promise<void> => {
-    await node.end("SIGKILL");
+    await node.terminate("SIGKILL");
     node.launch();
     await node.ready();
   };

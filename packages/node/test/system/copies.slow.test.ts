@@ -17,7 +17,7 @@ function snapshotOf(node: Daemon): () => Promise<void> {
   });
   node.resume();
   return async () => {
-    await node.end();
+    await node.terminate();
     rmSync(node.dataDirectory, { recursive: true });
     renameSync(image, node.dataDirectory);
   };
@@ -51,8 +51,8 @@ test("disk rollback: a node whose disk was reverted is refused, and stays refuse
   const diagnosis = /had acknowledged entry \d+, .*quorate member replace/u;
   await victim.waitForLog(({ msg }) => diagnosis.test(String(msg)));
 
-  await victim.end("SIGTERM");
-  for (const id of cluster.ids) await cluster.node(id).end();
+  await victim.terminate("SIGTERM");
+  for (const id of cluster.ids) await cluster.node(id).terminate();
   victim.launch();
   const { peers } = await cluster.waitForStatus(victim);
   assert.deepEqual(
@@ -68,7 +68,7 @@ test("disk rollback: if the cluster has lost committed entries, a member that st
   const [keeper, victim, absent] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
   await clientOf(t, keeper, victim, absent).put("before", "1");
   await cluster.converged();
-  await absent.end();
+  await absent.terminate();
   const revert = snapshotOf(victim);
   const client = clientOf(t, keeper, victim);
   const { revision } = await client.put("lost", "1");
@@ -76,7 +76,7 @@ test("disk rollback: if the cluster has lost committed entries, a member that st
     (await cluster.status(keeper)).revision >= revision ? true : null,
   );
   await revert();
-  await keeper.end("SIGTERM");
+  await keeper.terminate("SIGTERM");
   for (const node of [victim, absent]) node.launch();
   await clientOf(t, victim, absent).put("after", "1");
 
@@ -86,7 +86,7 @@ test("disk rollback: if the cluster has lost committed entries, a member that st
   assert.match(keeper.output, /If this directory is a copy.*If it is the original/su);
   assert.doesNotMatch(keeper.output, /InvariantError|ended by a bug/u);
 
-  for (const node of [victim, absent]) await node.end();
+  for (const node of [victim, absent]) await node.terminate();
   keeper.launch();
   await keeper.ready();
   const { found } = await clientOf(t, keeper).get("lost", { consistency: "stale" });

@@ -107,7 +107,7 @@ test(
     const total: Promises = { appends: 0, votes: 0, broken: [] };
     for (const node of cluster.nodes) {
       const { id, pid } = node;
-      await node.end("SIGTERM");
+      await node.terminate("SIGTERM");
       const log = await eventually(`the trace of ${id}`, () => {
         const text = readFileSync(join(folder, id), "utf8");
         return isComplete(text, pid) ? text : null;

@@ -62,7 +62,7 @@ test(`exactly once: ${INCREMENTS} writes, each sent twice, are applied once desp
       const next = Math.floor(((kills + 1) * INCREMENTS) / (KILLS + 1));
       await eventually("more increments", () => (written >= next ? true : null), 120_000);
       const leader = await cluster.leader();
-      await leader.end();
+      await leader.terminate();
       leader.launch();
     }
   })();
@@ -110,7 +110,7 @@ test("exactly once: writes by 600 concurrent callers of one client are applied o
       const next = written + 3000;
       await eventually("more writes", () => (written >= next ? true : null), 120_000);
       const leader = await cluster.leader();
-      await leader.end();
+      await leader.terminate();
       leader.launch();
     }
   } finally {

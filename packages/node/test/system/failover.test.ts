@@ -45,7 +45,7 @@ test(`failover: no acknowledged write is lost when the leader is killed ${KILLS}
     );
     const leader = await cluster.leader();
     const killedAtMs = realTimeMs();
-    await leader.end();
+    await leader.terminate();
     const atKill = writer.acknowledged.length;
     await eventually("writes after the kill", () =>
       writer.acknowledged.length >= atKill + 20 ? true : null,

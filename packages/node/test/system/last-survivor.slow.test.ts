@@ -33,16 +33,16 @@ test("a node restarted without its peers serves committed data, after both a cle
   t.after(() => client.close());
   await client.put("early", "1");
   await cluster.converged();
-  for (const node of cluster.nodes) await node.end("SIGTERM");
+  for (const node of cluster.nodes) await node.terminate("SIGTERM");
   for (const node of cluster.nodes) {
     node.launch();
     assert.equal(valueIn(await askAlone(cluster, node, "early")), "1", `${node.id} alone`);
-    await node.end("SIGTERM");
+    await node.terminate("SIGTERM");
   }
 
   for (const node of cluster.nodes) node.launch();
   await client.put("late", "2");
-  await Promise.all(cluster.nodes.map((node) => node.end()));
+  await Promise.all(cluster.nodes.map((node) => node.terminate()));
   for (const node of cluster.nodes) {
     node.launch();
     assert.equal(valueIn(await askAlone(cluster, node, "early")), "1", `${node.id} alone`);
@@ -50,6 +50,6 @@ test("a node restarted without its peers serves committed data, after both a cle
     // A crash this soon may leave open what was committed; and one of three need not have it.
     if (late.type === "GetReply") assert.equal(late.found !== null, late.revision >= 2);
     else assert.ok(late.type === "ErrorReply" && late.code === "behind", JSON.stringify(late));
-    await node.end();
+    await node.terminate();
   }
 });

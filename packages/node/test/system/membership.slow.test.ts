@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 import type { MembersChange, NodeStatus } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
-import { isSettled, findLeader } from "@quorate/testkit/daemon-cluster";
+import { isMembershipSettled, findLeader } from "@quorate/testkit/daemon-cluster";
 import type { Daemon } from "@quorate/testkit/daemon";
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { Daemons } from "@quorate/testkit/daemons";
@@ -65,7 +65,8 @@ function settledWith(
     const ids = leader.members.map(({ id }) => id);
     const members = all.filter(({ nodeId }) => ids.includes(nodeId));
     const agree = members.every(
-      (status) => isSettled(status) && status.configurationIndex === leader.configurationIndex,
+      (status) =>
+        isMembershipSettled(status) && status.configurationIndex === leader.configurationIndex,
     );
     return agree && members.length === ids.length ? members : null;
   };
@@ -181,7 +182,7 @@ async function killLeaderAt(
     return at >= phase ? at : null;
   });
   isAlive = false;
-  await leader.end();
+  await leader.terminate();
   const outcome = await asked;
   leader.launch();
 
@@ -213,7 +214,7 @@ test("membership: a node wiped with rm -rf is refused, and can be replaced by a 
   await client.put("kept", "1");
   const leader = await cluster.leader();
   const wiped = cluster.otherThan(leader);
-  await wiped.end();
+  await wiped.terminate();
   rmSync(wiped.dataDirectory, { recursive: true });
   for (const flag of ["--bootstrap", "--join"]) {
     wiped.launch({ flags: [flag] });
@@ -224,7 +225,7 @@ test("membership: a node wiped with rm -rf is refused, and can be replaced by a 
     assert.match(refusal, new RegExp(`member (?:replace|remove) ${wiped.id}`, "u"));
     const others = await cluster.status(leader);
     assert.equal(others.role, "leader");
-    await wiped.end();
+    await wiped.terminate();
     rmSync(wiped.dataDirectory, { recursive: true, force: true });
   }
   await change(client, { kind: "remove", id: wiped.id });

@@ -79,7 +79,7 @@ async function runOnce(t: TestContext, environment: Record<string, string>): Pro
     await Promise.all(keys.map((key) => client.put(key, `all at once, ${key}`)));
     await client.delete("key-3");
     const { pid } = node;
-    await node.end(signal);
+    await node.terminate(signal);
     await eventually("the trace", () => (isComplete(endOf(trace), pid) ? true : null));
     traces.push(readFileSync(trace, "latin1"));
   }

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import type { LogEntry } from "@quorate/wire";
 import { decodeEntries } from "@quorate/wire";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { findSnapshots, openSnapshot } from "../../src/storage/snapshot/find-snapshots.ts";
+import { findAndPruneSnapshots, openSnapshot } from "../../src/storage/snapshot/find-snapshots.ts";
 import { StorageError } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../../src/storage/contracts/schema.ts";
@@ -76,7 +76,7 @@ async function recoveredState(directory: string): Promise<KvStateMachine> {
   const { snapshot } = contents;
   const snapshots = join(directory, SNAPSHOTS_FOLDER);
   const current = await openSnapshot(snapshots, snapshot);
-  const { part } = await findSnapshots(snapshots, snapshot, current);
+  const { partialFile } = await findAndPruneSnapshots(snapshots, snapshot, current);
   const machine = new KvStateMachine();
   if (current !== null) {
     const restorer = machine.restore();
@@ -84,7 +84,7 @@ async function recoveredState(directory: string): Promise<KvStateMachine> {
     restorer.finish();
     await current.handle.close();
   }
-  await part?.handle?.close();
+  await partialFile?.handle?.close();
   // Alone, a node decides by itself: whatever its log holds will be committed.
   for (const entry of entries) {
     if (entry.kind === "command" && entry.index > snapshot.lastIncludedIndex) machine.apply(entry);

@@ -33,7 +33,7 @@ test("quorated: on SIGTERM, the leader transfers leadership and exits with code 
   assert.equal(put.type, "PutReply");
 
   const signalledMs = realTimeMs();
-  assert.equal(await leader.end("SIGTERM"), 0);
+  assert.equal(await leader.terminate("SIGTERM"), 0);
   const exitMs = realTimeMs() - signalledMs;
   const next = await cluster.leader();
   assert.notEqual(next, leader);
@@ -55,7 +55,7 @@ test("quorated: a follower starts an election at once when it detects that the l
   const leader = await cluster.leader();
   const { currentTerm } = await cluster.status(leader);
   const killedMs = realTimeMs();
-  await leader.end();
+  await leader.terminate();
   const survivors = cluster.nodes.filter((node) => node !== leader);
   const won = await eventually("a survivor to win", () =>
     survivors
@@ -75,7 +75,7 @@ test("quorated: a second signal during shutdown makes the daemon exit at once, w
   const put = await client.ask({ type: "Put", key: bytes("k"), value: bytes("v") });
   assert.equal(put.type, "PutReply");
   daemon.signal("SIGINT");
-  const end = await daemon.end("SIGTERM");
+  const end = await daemon.terminate("SIGTERM");
   assert.ok(end === 0 || end === "SIGKILL", String(end));
 
   const [otherPort] = await freePorts(1);
@@ -151,7 +151,7 @@ test("quorated: exits with code 9 if the data directory or port is in use, or th
     assert.equal(lastCode(stdout), code);
     assert.match(stderr, /^error: /u);
   }
-  await holder.end("SIGTERM");
+  await holder.terminate("SIGTERM");
   const stranger = refusal(...flagsIn(holder.dataDirectory, "elsewhere"));
   assert.equal(stranger.status, 9);
   assert.equal(lastCode(stranger.stdout), "otherCluster");

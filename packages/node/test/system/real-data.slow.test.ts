@@ -67,7 +67,7 @@ test("real data: every acknowledged write of a bulk import reaches all nodes, al
   let killed = null as Promise<Daemon> | null;
   async function killLeader(): Promise<Daemon> {
     const leader = await cluster.leader();
-    await leader.end();
+    await leader.terminate();
     return leader;
   }
   await Promise.all(Array.from({ length: WRITERS }, importPairs));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { QuorateClient } from "@quorate/client/lib";
 import { until } from "@quorate/testkit/eventually";
-import { releasedLibrary, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, testWithRelease } from "@quorate/testkit/released-programs";
 import * as today from "../../src/embedding/index.ts";
 import {
   assertCounts,
@@ -15,7 +15,7 @@ import { countIn, FATAL, FatalCounters } from "../embedding/lost-reply.ts";
 const IDS = ["a", "b", "c"];
 const SETTINGS = { ...FREQUENT_SNAPSHOTS, "hold-upgrades": true };
 
-testWith(
+testWithRelease(
   "e4499008",
   "application commands are retried automatically only after a held upgrade is finished",
   async (t, programs) => {

@@ -5,7 +5,7 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { until } from "@quorate/testkit/eventually";
 import { QUORATED } from "@quorate/testkit/quorated";
 import type { ReleasedPrograms } from "@quorate/testkit/released-programs";
-import { releasedLibrary, RELEASES_0_1, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES_0_1, testWithRelease } from "@quorate/testkit/released-programs";
 
 const FLAGS = ["--snapshot-log-bytes=4096", "--trailing-entries=10"];
 const TIMEOUT_MS = 30_000;
@@ -33,7 +33,7 @@ async function fillPastASnapshot(cluster: Daemons, client: QuorateClient): Promi
 }
 
 async function crashAndUpgradeAll(cluster: Daemons): Promise<void> {
-  await Promise.all(cluster.nodes.map((node) => node.end("SIGKILL")));
+  await Promise.all(cluster.nodes.map((node) => node.terminate("SIGKILL")));
   for (const node of cluster.nodes) node.launch({ program: QUORATED });
   const statuses = await cluster.converged();
   assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
@@ -87,14 +87,14 @@ async function surviveUpgrade(t: TestContext, programs: ReleasedPrograms): Promi
 }
 
 for (const release of RELEASES_0_1) {
-  testWith(
+  testWithRelease(
     release,
     "nodes of an older release serve the current client, and their data survives a crash and an upgrade",
     surviveUpgrade,
   );
 }
 
-testWith(
+testWithRelease(
   "179b542",
   "old and new clients work with the other version's server, and the upgrade keeps history and leases",
   async (t, programs) => {

@@ -3,7 +3,7 @@ import { execFile, execFileSync } from "node:child_process";
 import { stripTypeScriptTypes } from "node:module";
 import { promisify } from "node:util";
 import { until } from "@quorate/testkit/eventually";
-import { testWith } from "@quorate/testkit/released-programs";
+import { testWithRelease } from "@quorate/testkit/released-programs";
 import type * as Embedding from "../../src/embedding/index.ts";
 import {
   assertCounts,
@@ -15,14 +15,18 @@ import {
 
 const TODAY = new URL("../../src/embedding/index.ts", import.meta.url).href;
 
-testWith("179b542", "the embedding example from that release's manual runs unchanged", async () => {
-  const show = ["-C", import.meta.dirname, "show", "179b542:docs/examples/counter.ts"];
-  const example = stripTypeScriptTypes(execFileSync("git", show, { encoding: "utf8" }));
-  const program = example.replaceAll('"quorate/node"', JSON.stringify(TODAY));
-  const flags = ["--conditions=@quorate/source", "--input-type=module", "--eval", program];
-  const { stdout } = await promisify(execFile)(process.execPath, flags, { timeout: 60_000 });
-  assert.equal(stdout, "the count is 1\nthe count is 2\nthe count is 3\n");
-});
+testWithRelease(
+  "179b542",
+  "the embedding example from that release's manual runs unchanged",
+  async () => {
+    const show = ["-C", import.meta.dirname, "show", "179b542:docs/examples/counter.ts"];
+    const example = stripTypeScriptTypes(execFileSync("git", show, { encoding: "utf8" }));
+    const program = example.replaceAll('"quorate/node"', JSON.stringify(TODAY));
+    const flags = ["--conditions=@quorate/source", "--input-type=module", "--eval", program];
+    const { stdout } = await promisify(execFile)(process.execPath, flags, { timeout: 60_000 });
+    assert.equal(stdout, "the count is 1\nthe count is 2\nthe count is 3\n");
+  },
+);
 
 /** That release shares buffers with the application, so the application has to copy them. */
 class CopyingCounter extends Counter {
@@ -35,7 +39,7 @@ class CopyingCounter extends Counter {
   }
 }
 
-testWith(
+testWithRelease(
   "179b542",
   "embedded members survive a rolling upgrade that also adds an application hash",
   async (t, { embedding }) => {

@@ -18,7 +18,7 @@ for (const release of ["787ceaa", "179b542"] as const) {
       const released = (await import(programs.client)) as { QuorateClient: typeof QuorateClient };
       const cluster = await Daemons.start(t, { size: 3, program: programs.quorated });
       for (const node of [cluster.node("n1"), cluster.node("n2")]) {
-        await node.end("SIGTERM");
+        await node.terminate("SIGTERM");
         node.launch({ program: QUORATED });
         await cluster.converged();
       }

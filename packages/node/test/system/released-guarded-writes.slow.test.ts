@@ -10,16 +10,16 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { QUORATED } from "@quorate/testkit/quorated";
-import { testWith } from "@quorate/testkit/released-programs";
+import { testWithRelease } from "@quorate/testkit/released-programs";
 import { bytes, RawClient } from "../server/raw-client.ts";
 
 async function upgrade(cluster: Daemons, node: Daemon): Promise<void> {
-  await node.end("SIGTERM");
+  await node.terminate("SIGTERM");
   node.launch({ program: QUORATED });
   await cluster.converged();
 }
 
-testWith(
+testWithRelease(
   "1d50e1c7",
   "conditional writes are forwarded between an old and a new member",
   async (t, released) => {
@@ -54,7 +54,7 @@ testWith(
   },
 );
 
-testWith(
+testWithRelease(
   "1d50e1c7",
   "its archiver and its command keep working on a log with guarded writes",
   async (t, released) => {

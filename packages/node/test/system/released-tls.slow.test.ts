@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { QuorateClient } from "@quorate/client/lib";
 import { Daemon } from "@quorate/testkit/daemon";
 import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
-import { releasedLibrary, RELEASES_0_1, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES_0_1, testWithRelease } from "@quorate/testkit/released-programs";
 import { securityOf, withCertificate } from "../security/secure-servers.ts";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 
 for (const release of RELEASES_0_1) {
-  testWith(
+  testWithRelease(
     release,
     "a node with a TLS certificate falls back to plaintext to replicate with a node of an older release",
     async (t, programs) => {
       let old: Daemon | null = null;
       // The hooks of a test run in their order: its folder goes after the process in it.
-      t.after(() => old?.end());
+      t.after(() => old?.terminate());
       const [one, two] = await localConfigs(t, 2);
       const { nodeId: id, advertiseAddress: address, dataDirectory } = two;
       const flags = ["--cluster-id=test", "--bootstrap"];
@@ -41,7 +41,7 @@ for (const release of RELEASES_0_1) {
     },
   );
 
-  testWith(
+  testWithRelease(
     release,
     "an old client gets upgrade instructions from a node that requires TLS",
     async (t, programs) => {

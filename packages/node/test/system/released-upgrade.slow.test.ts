@@ -7,7 +7,11 @@ import type { Daemon } from "@quorate/testkit/daemon";
 import { Daemons } from "@quorate/testkit/daemons";
 import { eventually, until } from "@quorate/testkit/eventually";
 import { QUORATED } from "@quorate/testkit/quorated";
-import { releasedLibrary, releasedPrograms, testWith } from "@quorate/testkit/released-programs";
+import {
+  releasedLibrary,
+  releasedPrograms,
+  testWithRelease,
+} from "@quorate/testkit/released-programs";
 import { pause } from "@quorate/testkit/real-time";
 import { unconditional, filled, MIB, put } from "../limits/operations.ts";
 import { DirectSender } from "./twice-sender.ts";
@@ -49,7 +53,7 @@ test(
         undefined,
         100,
       );
-      await node.end("SIGTERM");
+      await node.terminate("SIGTERM");
       node.launch({ program: QUORATED });
       await appliesNewWrites(cluster, node);
       // Snapshots and hashes are those of the first release as long as it has a member.
@@ -62,7 +66,7 @@ test(
 
     const back = cluster.node("n1");
     await appliesNewWrites(cluster, back);
-    await back.end("SIGTERM");
+    await back.terminate("SIGTERM");
     back.launch({ program: FIRST, mayExit: true });
     await back.waitForExit();
     assert.match(back.outputTail, /has format 11.*reads up to 2/u);
@@ -75,7 +79,7 @@ test(
   },
 );
 
-testWith(
+testWithRelease(
   "179b542",
   "a rolling upgrade keeps serving and reaches the newest store level, after which the old release cannot start",
   async (t, programs) => {
@@ -97,7 +101,7 @@ testWith(
       await lead(cluster, today, node);
       await session.write();
       assert.equal(await hasRandomSessionIds(cluster), false);
-      await node.end("SIGTERM");
+      await node.terminate("SIGTERM");
       node.launch({ program: QUORATED });
       await appliesNewWrites(cluster, node);
       await lead(cluster, today, node);
@@ -110,7 +114,7 @@ testWith(
 
     const back = cluster.node("n1");
     await appliesNewWrites(cluster, back);
-    await back.end("SIGTERM");
+    await back.terminate("SIGTERM");
     back.launch({ program: old, mayExit: true });
     await back.waitForExit();
     assert.match(back.outputTail, /has format 11.*reads up to 3/u);
@@ -219,7 +223,7 @@ async function appliesNewWrites(cluster: Daemons, node: Daemon): Promise<void> {
 
 /** Stops the last old node until it needs a snapshot, which an upgraded node then sends. */
 async function catchUpBySnapshot(cluster: Daemons, old: Daemon, program: string): Promise<void> {
-  await old.end("SIGTERM");
+  await old.terminate("SIGTERM");
   const { lastLogIndex } = await cluster.status(await cluster.leader());
   await eventually("the others to cut their logs", async () => {
     const statuses = await cluster.statuses();

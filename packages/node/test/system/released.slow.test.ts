@@ -48,7 +48,7 @@ class TwoLineages {
         }),
     );
     t.after(async () => {
-      for (const daemon of daemons) await daemon.end();
+      for (const daemon of daemons) await daemon.terminate();
       rmSync(folder, { recursive: true, force: true });
     });
     return new TwoLineages(t, daemons);
@@ -99,7 +99,7 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
   t.after(() => client.close());
   await client.put("before", "1");
   const upgrade = async (node: Daemon): Promise<void> => {
-    await node.end("SIGTERM");
+    await node.terminate("SIGTERM");
     node.launch({ program: QUORATED });
     await cluster.converged();
   };
@@ -135,7 +135,7 @@ test(
     // Its data are of the first release, too: nothing in them says whose they are.
     const old = await two.start("n2", FIRST, "--bootstrap");
     await two.clientOf("n2").put("colour", COLOURS.n2);
-    await old.end("SIGTERM");
+    await old.terminate("SIGTERM");
     // n2 checks n1's data only if n1's configuration is newer than its own. Otherwise it refuses n1
     // as a non-member.
     for (let count = 0; count < 10; count += 1) await two.clientOf("n1").put("more", "1");

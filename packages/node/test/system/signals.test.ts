@@ -29,7 +29,7 @@ test("signals: the daemon logs which signal stopped it", async (t) => {
     if (signal === "SIGPWR" && process.platform !== "linux") continue;
     if (!daemon.isRunning) daemon.launch();
     await daemon.ready();
-    assert.equal(await daemon.end(signal), 0, signal);
+    assert.equal(await daemon.terminate(signal), 0, signal);
     assert.ok(
       daemon.log.some(({ msg }) => msg === `stopping: ${signal}`),
       signal,
@@ -40,10 +40,10 @@ test("signals: the daemon logs which signal stopped it", async (t) => {
 test("signals: SIGTERM during startup terminates the daemon", async (t) => {
   const cluster = await Daemons.start(t);
   const daemon = await cluster.leader();
-  await daemon.end();
+  await daemon.terminate();
   daemon.launch();
   await daemon.waitForLog(({ msg }) => msg === "starting");
-  const end = await daemon.end("SIGTERM");
+  const end = await daemon.terminate("SIGTERM");
   // Where the start was quicker than the signal it stops in order.
   assert.ok(end === "SIGTERM" || end === 0, String(end));
   assert.ok(daemon.log.some((line) => line["signal"] === "SIGTERM"));

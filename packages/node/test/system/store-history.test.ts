@@ -136,7 +136,7 @@ test("the linearizability checker accepts a real cluster's history across a lead
       if (place === 0 && round === ROUNDS / 2) {
         // From a status it learns of the other members.
         await watcher.client.status(leader.address);
-        await (await leaderWithWatch()).end();
+        await (await leaderWithWatch()).terminate();
       }
       // Two clients want each key.
       const number = round + (place % 2);

@@ -68,7 +68,7 @@ test(
     const cluster = await startCluster(t, "--election-timeout-ms=5000");
     const leader = await cluster.leader();
     const startMs = realTimeMs();
-    await leader.end("SIGKILL");
+    await leader.terminate("SIGKILL");
     await eventually("a new leader", () => cluster.leaderNow(), 4000, 2);
     t.diagnostic(`a new leader after ${Math.round(realTimeMs() - startMs)} ms`);
   },

@@ -27,10 +27,12 @@ class SavedTrace extends NodeTrace {
   readonly saved: Uint8Array[] = [];
   #segments = 0;
 
-  override atRest(core: RaftCore): void {
+  override onOutputDrained(core: RaftCore): void {
     const { cells } = this;
-    super.atRest(core);
-    if (cells !== this.cells && (this.#segments += 1) % 3 === 0) this.saved.push(this.whole());
+    super.onOutputDrained(core);
+    if (cells !== this.cells && (this.#segments += 1) % 3 === 0) {
+      this.saved.push(this.encodeAllPages());
+    }
   }
 }
 
@@ -56,7 +58,7 @@ test("in simulations with faults, replaying a node's trace from any checkpoint r
   for (let seed = 1; seed <= scaled(4, 60); seed += 1) {
     for (const bytes of (await tracesOf(seed)).flatMap((trace) => [
       ...trace.saved,
-      trace.whole(),
+      trace.encodeAllPages(),
     ])) {
       const lines = linesOf(bytes);
       for (const [kind] of lines.flatMap(({ rows }) => rows)) kinds.add(kind);
@@ -80,9 +82,11 @@ test("in simulations with faults, replaying a node's trace from any checkpoint r
 test("a node's recorded trace is bounded in size, and replaying it detects an altered output", async () => {
   const trace = (await tracesOf(1))
     .toSorted((a, b) => b.saved.length - a.saved.length)
-    .find((one) => linesOf(one.whole()).some(({ rows }) => rows.some(([kind]) => kind === "send")));
+    .find((one) =>
+      linesOf(one.encodeAllPages()).some(({ rows }) => rows.some(([kind]) => kind === "send")),
+    );
   assert.ok(trace !== undefined && trace.saved.length > 2);
-  const lines = linesOf(trace.whole());
+  const lines = linesOf(trace.encodeAllPages());
   assert.ok(lines.length <= 4);
   const { position } = trace.page(null, 0);
   assert.deepEqual(
@@ -109,10 +113,10 @@ test("a node refuses new downloads of its debug trace when its log is too long",
     assert.equal(new Cluster({ logs, coreClass }).view("n1").lastLogIndex, entries);
     return trace;
   };
-  assert.equal(traceOf(2).whyNotSent(null, 0), null);
+  assert.equal(traceOf(2).explainIfPageTooLarge(null, 0), null);
   const long = traceOf(3);
-  assert.match(long.whyNotSent(null, 0) ?? "", /a log of 3 entries/u);
-  assert.equal(long.whyNotSent("b", long.page(null, 0).position), null);
+  assert.match(long.explainIfPageTooLarge(null, 0) ?? "", /a log of 3 entries/u);
+  assert.equal(long.explainIfPageTooLarge("b", long.page(null, 0).position), null);
 });
 
 test("each simulated teaching scenario goes wrong only when the Raft rule that it demonstrates is disabled", () => {

@@ -19,9 +19,9 @@ test("AddressCandidates: the address that was most recently learned or reached i
   assert.deepEqual(roundOf(candidates), ["s:1", "a:1", "t:1"]);
   candidates.markReached("t:1");
   assert.deepEqual(roundOf(candidates), ["t:1", "a:1", "s:1"]);
-  assert.equal(candidates.learn({ configured: "b:1", startup: "t:1" }), true);
+  assert.equal(candidates.updateGivenAddresses({ configured: "b:1", startup: "t:1" }), true);
   assert.deepEqual(roundOf(candidates), ["b:1", "t:1", "s:1"]);
-  assert.equal(candidates.learn({ configured: "b:1", startup: "t:1" }), false);
+  assert.equal(candidates.updateGivenAddresses({ configured: "b:1", startup: "t:1" }), false);
   assert.equal(candidates.markAdvertised("t:1"), false, "it was known already");
 });
 
@@ -30,7 +30,7 @@ test("AddressCandidates: the configured address stays preferred, even if the pee
   assert.deepEqual([candidates.preferred, candidates.next], [null, null]);
   candidates.markAdvertised("s:1");
   assert.equal(candidates.preferred, "s:1");
-  candidates.learn({ configured: "a:1", startup: null });
+  candidates.updateGivenAddresses({ configured: "a:1", startup: null });
   candidates.markReached("s:1");
   assert.equal(candidates.preferred, "a:1");
   assert.deepEqual([candidates.isPrimary("s:1"), candidates.isPrimary("a:1")], [true, false]);

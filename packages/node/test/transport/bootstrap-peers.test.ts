@@ -34,14 +34,14 @@ test("BootstrapPeers: the peer list fits in a handshake message, however many pe
     bootNumber: Number.MAX_SAFE_INTEGER,
     configurationIndex: Number.MAX_SAFE_INTEGER,
     origin: name,
-    acquaintances: acquaintances.all,
+    acquaintances: acquaintances.knownNodes,
   });
   const heard: WireMessage[] = [];
   new FrameDecoder(HELLO_BODY_MAX_BYTES).push(encodeFrame(hello), (body) => {
     heard.push(decodeBody(body));
   });
   assert.deepEqual(heard, [hello]);
-  assert.ok(acquaintances.all.some(({ id }) => id === self.id));
+  assert.ok(acquaintances.knownNodes.some(({ id }) => id === self.id));
 });
 
 test("BootstrapPeers: the handshake error points to data loss if a member is wiped during bootstrap", () => {

@@ -115,7 +115,7 @@ test("DNS: a dial uses the latest record, or the cached address if the name serv
 test("DNS: when a hostname has several addresses, the dialer finds the working address and tries that address first next time", async () => {
   const scene = new DnsNetwork();
   scene.record = [A, B, C];
-  scene.streams.down(A, false);
+  scene.streams.takeHostDown(A, false);
   await scene.serve(B, "n2");
   await scene.serve(C, "n1");
   assert.equal(await scene.dial(300), C);
@@ -136,7 +136,7 @@ test("DNS: when a hostname resolves to two slow addresses, the dialer sends its 
 test("DNS: a failed dial lists every address that was tried", async () => {
   const scene = new DnsNetwork();
   scene.record = [A, B];
-  scene.streams.down(B, false);
+  scene.streams.takeHostDown(B, false);
   assert.equal(
     await scene.dial(2000),
     `refused: db.test:1: connection refused (ECONNREFUSED) at ${A}; no connection within 1000 ms at ${B}`,

@@ -20,8 +20,8 @@ function setUp() {
     faults.apply(peer, "to", () => passed.push(name));
   };
   const change = (...rules: LinkFault[]): void => {
-    faults.set(rules);
-    faults.release();
+    faults.setRules(rules);
+    faults.flushDelayed();
   };
   return { clock, faults, passed, send, change };
 }
@@ -46,13 +46,13 @@ test("LinkFaultInjector: when the rules change, delayed messages are delivered b
   change(slow(50));
   send("a");
   send("b");
-  assert.equal(faults.isEmpty, false);
-  faults.set([]);
-  assert.equal(faults.isEmpty, false, "something waits");
+  assert.equal(faults.isPassThrough, false);
+  faults.setRules([]);
+  assert.equal(faults.isPassThrough, false, "something waits");
   send("c");
-  faults.release();
+  faults.flushDelayed();
   assert.deepEqual(passed, ["a", "b", "c"]);
-  assert.equal(faults.isEmpty, true);
+  assert.equal(faults.isPassThrough, true);
   clock.pass(100);
   assert.deepEqual(passed, ["a", "b", "c"]);
 });

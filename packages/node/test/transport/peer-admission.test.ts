@@ -15,7 +15,7 @@ const MEMBERS: KnownMembers = {
   isCommitted: true,
   origin: null,
   isEmpty: false,
-  isWhole: true,
+  hasIntactLog: true,
 };
 
 /** n1 of cluster "test", and what it remembers durably. */
@@ -125,7 +125,7 @@ test("admission: a peer on an old release needs no restart counter to reconnect"
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
   assert.equal(await memory.codeOf({ bootNumber: 1, bootId: "c" }), null);
-  await memory.admission.remember("n2", { incarnation: "i2", bootNumber: 1, bootId: "c" });
+  await memory.admission.saveBoot("n2", { incarnation: "i2", bootNumber: 1, bootId: "c" });
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "d" }), "wrongIncarnation");
 });
 
@@ -188,7 +188,7 @@ test("admission: a bootstrapping node refuses a peer that reports a conflicting 
   assert.equal(await memory.codeOf(knows(["n2", "i2"], ["n3", "i3"])), null);
   assert.equal(news, 1, "others have to hear of n2 and n3");
   assert.deepEqual(
-    memory.bootstrapPeers.all.map(({ incarnation }) => incarnation),
+    memory.bootstrapPeers.knownNodes.map(({ incarnation }) => incarnation),
     ["i1", "i2", "i3"],
   );
   const third = { from: "n3", incarnation: "i3" };

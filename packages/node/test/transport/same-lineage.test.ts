@@ -24,9 +24,9 @@ const WITH_ORIGIN: OwnLog = {
     id: "ours",
     founders: ["n1", "n2", "n3"].map((id) => ({ id, incarnation: `${id}-data` })),
   },
-  joined: null,
+  joinedOriginId: null,
   isEmpty: false,
-  isWhole: true,
+  hasIntactLog: true,
 };
 const WITHOUT_ORIGIN: OwnLog = { ...WITH_ORIGIN, origin: null };
 const ALONE: OwnLog = { ...WITHOUT_ORIGIN, configuration: configurationOf({ voters: ["n1"] }) };
@@ -65,7 +65,7 @@ test("cluster identity: a node with an empty log may join any cluster", () => {
 });
 
 test("cluster identity: once a new node has joined a cluster, it refuses peers from other clusters, even if its log is still empty", () => {
-  const joined = { ...WITHOUT_ORIGIN, joined: "ours" };
+  const joined = { ...WITHOUT_ORIGIN, joinedOriginId: "ours" };
   for (const own of [joined, { ...joined, isEmpty: true }]) {
     assert.equal(codeOf(own, peer("n7", { origin: "ours" })), null);
     assert.equal(codeOf(own, peer("n2", { origin: "theirs" })), "otherHistory");
@@ -106,7 +106,7 @@ test("cluster identity: a node admits unknown peers if its own member list may b
   // Its log ends where n9 was the only member, and the current leader connects to it.
   const isCatchingUp = { ...ALONE, configuration: configurationOf({ voters: ["n9"] }) };
   assert.equal(codeOf(isCatchingUp, peer("n7")), null);
-  assert.equal(codeOf({ ...ALONE, isWhole: false }, peer("n7")), null, "damage cut its log");
+  assert.equal(codeOf({ ...ALONE, hasIntactLog: false }, peer("n7")), null, "damage cut its log");
 });
 
 test("cluster identity: a new member must be empty or have data from this cluster", () => {

@@ -8,11 +8,11 @@ import type { SimNode } from "../machine/sim-node.ts";
 import type { Testbed } from "../machine/testbed.ts";
 import { FaultPhase } from "../machine/testbed.ts";
 
-const GAP_MEAN_MS = 500;
+const FAULT_INTERVAL_MEAN_MS = 500;
 /** Long enough for a 2 s lease to expire occasionally. */
-const DURATION_MEAN_MS = 1200;
+const FAULT_DURATION_MEAN_MS = 1200;
 /** Mean interval between the operator's actions. */
-const OPERATOR_GAP_MEAN_MS = 2500;
+const OPERATOR_INTERVAL_MEAN_MS = 2500;
 /** The minimum length of an outage, chosen to exceed a lease's 2 s TTL. */
 const OUTAGE_MIN_MS = 2500;
 /**
@@ -35,7 +35,7 @@ export interface FaultTargets {
    * Called when the cluster is rebuilt or restored, and so starts a new history. If absent, the
    * cluster is never rebuilt or restored.
    */
-  readonly onReplaced?: () => void;
+  readonly onClusterReplaced?: () => void;
 }
 
 /**
@@ -72,24 +72,29 @@ export class ApplicationFaults {
         () =>
           this.#scheduleRepair(testbed.partition(this.#randomServer().host, targets.cluster.hosts)),
       ],
-      ["diskStall", () => this.#randomServer().stallDisk(this.#durationMs())],
+      ["diskStall", () => this.#randomServer().stallDisk(this.#randomDurationMs())],
       ["streamReset", () => testbed.streams.resetRandomConnection()],
       ["halfOpen", () => testbed.streams.blackholeRandomConnection()],
-      ["clientCut", () => this.#cut(this.#random.pick(targets.programs))],
-      ["clientPause", () => this.#stall(this.#random.pick(targets.programs))],
+      ["clientCut", () => this.#partitionProgram(this.#random.pick(targets.programs))],
+      ["clientPause", () => this.#stallProgram(this.#random.pick(targets.programs))],
     ];
     const actions = faults.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
-    const { onReplaced } = targets;
+    const { onClusterReplaced } = targets;
     const begin = (): void => {
-      if (actions.length > 0) this.#phase.repeat([GAP_MEAN_MS, () => this.#random.pick(actions)()]);
-      if (onReplaced === undefined) return;
-      this.#phase.repeat([OPERATOR_GAP_MEAN_MS, () => this.#runOperatorAction(onReplaced)]);
+      if (actions.length > 0) {
+        this.#phase.repeat([FAULT_INTERVAL_MEAN_MS, () => this.#random.pick(actions)()]);
+      }
+      if (onClusterReplaced === undefined) return;
+      this.#phase.repeat([
+        OPERATOR_INTERVAL_MEAN_MS,
+        () => this.#runOperatorAction(onClusterReplaced),
+      ]);
     };
     // Most runs begin with a disk rollback before any other fault starts, because amid other faults
     // a rollback seldom has any writes to undo.
-    if (onReplaced !== undefined && this.#random.chance(0.7)) {
+    if (onClusterReplaced !== undefined && this.#random.chance(0.7)) {
       this.startDelayMs = ROLLBACK_MS;
-      this.#rollBack(onReplaced);
+      this.#rollBack(onClusterReplaced);
       testbed.after(ROLLBACK_MS, begin);
     } else begin();
   }
@@ -105,11 +110,11 @@ export class ApplicationFaults {
     cluster.start();
   }
 
-  #durationMs(): number {
-    return 1 + this.#random.exponential(DURATION_MEAN_MS);
+  #randomDurationMs(): number {
+    return 1 + this.#random.exponential(FAULT_DURATION_MEAN_MS);
   }
 
-  #scheduleRepair(repair: () => void, durationMs: number = this.#durationMs()): void {
+  #scheduleRepair(repair: () => void, durationMs: number = this.#randomDurationMs()): void {
     this.#repairs.add(repair);
     this.#testbed.after(durationMs, () => {
       if (this.#repairs.delete(repair)) repair();
@@ -121,14 +126,14 @@ export class ApplicationFaults {
   }
 
   /** Starts the host's current node, unless a foreign cluster occupies the host. */
-  #startAt(host: string): void {
+  #startNodeOn(host: string): void {
     if (this.#hostsUnderFault.has(host)) return;
     this.#targets.cluster.servers.find((server) => server.host === host)?.start();
   }
 
   #crash(server: SimNode): void {
     server.crash(this.#random.chance(0.5));
-    this.#scheduleRepair(() => this.#startAt(server.host));
+    this.#scheduleRepair(() => this.#startNodeOn(server.host));
   }
 
   #pause({ process, host }: SimNode): void {
@@ -137,19 +142,19 @@ export class ApplicationFaults {
     this.#scheduleRepair(() => process?.resume());
   }
 
-  #cut({ name }: SimProgram): void {
+  #partitionProgram({ name }: SimProgram): void {
     const hosts = this.#random.shuffle(this.#targets.cluster.hosts);
     this.#scheduleRepair(
       this.#testbed.partition(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)),
     );
   }
 
-  #stall(program: SimProgram): void {
+  #stallProgram(program: SimProgram): void {
     if (this.#hostsUnderFault.has(program.name)) return;
     this.#hostsUnderFault.add(program.name);
     this.#testbed.coverage.add("programsStalled");
     const resume = this.#random.chance(0.5)
-      ? program.blockLoop(this.#random.pick([100, 500, 900]))
+      ? program.blockEventLoop(this.#random.pick([100, 500, 900]))
       : program.pause();
     this.#scheduleRepair(() => {
       this.#hostsUnderFault.delete(program.name);
@@ -157,9 +162,9 @@ export class ApplicationFaults {
     });
   }
 
-  #runOperatorAction(onReplaced: () => void): void {
+  #runOperatorAction(onClusterReplaced: () => void): void {
     const { cluster } = this.#targets;
-    const step = this.#random.pick([
+    const action = this.#random.pick([
       "backUp",
       "restore",
       "restore",
@@ -168,29 +173,32 @@ export class ApplicationFaults {
       "rollBack",
       "outage",
     ] as const);
-    if (step === "outage") {
-      const end = beginOutage(this.#testbed, cluster, this.#random.pick(OUTAGE_KINDS), (host) =>
-        this.#startAt(host),
+    if (action === "outage") {
+      const endOutage = beginOutage(
+        this.#testbed,
+        cluster,
+        this.#random.pick(OUTAGE_KINDS),
+        (host) => this.#startNodeOn(host),
       );
-      this.#scheduleRepair(end, OUTAGE_MIN_MS + this.#durationMs());
+      this.#scheduleRepair(endOutage, OUTAGE_MIN_MS + this.#randomDurationMs());
       return;
     }
-    if (step === "rollBack") {
-      this.#rollBack(onReplaced);
+    if (action === "rollBack") {
+      this.#rollBack(onClusterReplaced);
       return;
     }
-    if (step === "stranger") {
+    if (action === "stranger") {
       this.#takeOverAddress(this.#randomServer());
       return;
     }
-    if (step === "rebuild") {
+    if (action === "rebuild") {
       cluster.rebuild();
       this.#testbed.coverage.add("clustersRebuilt");
-      onReplaced();
-    } else if (step === "restore" && this.#backups.length > 0) {
+      onClusterReplaced();
+    } else if (action === "restore" && this.#backups.length > 0) {
       cluster.restore(this.#random.pick(this.#backups));
       this.#testbed.coverage.add("clustersRestored");
-      onReplaced();
+      onClusterReplaced();
     } else if (cluster.lineage.firstEpochRevision < Infinity) {
       // Each leader writes a random id to the log, called an epoch. Back up only after the first
       // epoch: before it, a client cannot always detect a restore (decision 0017).
@@ -201,7 +209,7 @@ export class ApplicationFaults {
 
   #startAll(): void {
     for (const host of this.#targets.cluster.hosts) {
-      this.#testbed.after(this.#random.below(300), () => this.#startAt(host));
+      this.#testbed.after(this.#random.below(300), () => this.#startNodeOn(host));
     }
   }
 
@@ -210,7 +218,7 @@ export class ApplicationFaults {
    * some programs, the replies and events of the undone interval are held back. They arrive after
    * the restart, when the same program may already have connected to the restarted cluster.
    */
-  #rollBack(onReplaced: () => void): void {
+  #rollBack(onClusterReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;
     // Before the first epoch, a client cannot always detect a rollback (decision 0017).
     if (cluster.lineage.firstEpochRevision === Infinity) return;
@@ -218,21 +226,21 @@ export class ApplicationFaults {
       (program) => watchers.includes(program) || this.#random.chance(0.3),
     );
     const heldStreams = delayedPrograms.map(({ name }) =>
-      this.#random.shuffle(this.#testbed.streams.hold(name)),
+      this.#random.shuffle(this.#testbed.streams.holdConnections(name)),
     );
     const disks = cluster.snapshotDisks();
     const rollBack = (): void => {
       if (this.#phase.isActive) {
         cluster.restore(disks);
         this.#testbed.coverage.add("disksRolledBack");
-        onReplaced();
+        onClusterReplaced();
         this.#startAll();
         this.#testbed.after(this.#random.between(500, 800), () =>
           this.#queryAllStatuses(delayedPrograms),
         );
       }
-      for (const [first, ...otherStreams] of heldStreams) {
-        first?.reset();
+      for (const [firstStream, ...otherStreams] of heldStreams) {
+        firstStream?.reset();
         // Release the other streams within 2 s, because a client closes a connection that has been
         // silent for that long.
         for (const { release } of otherStreams) {
@@ -261,20 +269,27 @@ export class ApplicationFaults {
     const { host } = server;
     // Take over only one address, and only out of three or more: replacing a majority would amount
     // to a rebuild.
-    if (cluster.hosts.length < 3 || cluster.hosts.some((one) => this.#hostsUnderFault.has(one))) {
+    if (
+      cluster.hosts.length < 3 ||
+      cluster.hosts.some((clusterHost) => this.#hostsUnderFault.has(clusterHost))
+    ) {
       return;
     }
     server.crash(true);
     this.#hostsUnderFault.add(host);
     this.#testbed.coverage.add("addressesTakenOver");
     const name = `stranger${deployments.length}`;
-    const foreign = new Deployment(this.#testbed, { name, hosts: [host], clusterId: "main" });
-    deployments.push(foreign);
-    foreign.start();
+    const foreignCluster = new Deployment(this.#testbed, {
+      name,
+      hosts: [host],
+      clusterId: "main",
+    });
+    deployments.push(foreignCluster);
+    foreignCluster.start();
     this.#scheduleRepair(() => {
-      foreign.stop();
+      foreignCluster.stop();
       this.#hostsUnderFault.delete(host);
-      this.#startAt(host);
+      this.#startNodeOn(host);
     });
   }
 }

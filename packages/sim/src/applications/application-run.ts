@@ -1,4 +1,4 @@
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
@@ -9,7 +9,7 @@ import { SimPermitUser } from "../clients/sim-permit-user.ts";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
-import { checkBusyHolder } from "./busy-holder.ts";
+import { checkBusyLockHolder } from "./busy-holder.ts";
 import { CommandLedger } from "./command-ledger.ts";
 import { Deployment } from "./deployment.ts";
 import { checkOutages } from "./outage-check.ts";
@@ -33,10 +33,10 @@ const LIVENESS_LIMIT_MS = 30_000;
  * could expire, or the simulated operator could rebuild or restore the cluster.
  */
 const FAULT_TIME_FACTOR = 3;
-const TIGHT_BUDGET_CHANCE = 0.15;
+const TIGHT_MEMORY_BUDGET_CHANCE = 0.15;
 const SLOW_MEMBER_CHANCE = 0.1;
 const MISSING_INITIAL_MEMBER_CHANCE = 0.3;
-const FAULT_FREE_ACQUISITIONS = 15;
+const LOCK_ACQUISITIONS_AFTER_FAULTS = 15;
 
 /**
  * Simulates programs that use a cluster through the client library, while the cluster fails, is
@@ -45,8 +45,8 @@ const FAULT_FREE_ACQUISITIONS = 15;
  */
 export async function runApplications(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("applicationRuns");
-  const commands: CommandLedger = new CommandLedger(() => cluster.lineages.length);
-  const { cluster, neighbour } = deploy(testbed, plan, commands);
+  const commandLedger: CommandLedger = new CommandLedger(() => cluster.lineages.length);
+  const { cluster, neighbour } = deploy(testbed, plan, commandLedger);
   const deployments = [cluster, neighbour];
   let locks = new LockLedger();
   let permits = new PermitLedger();
@@ -64,15 +64,15 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
     program("w1"),
     program("w2", cluster.endpoints.slice(-1), false),
     program("w3", mixedEndpoints),
-  ].map((one) => new SimWriter(one, () => deployments.flatMap(({ lineages }) => lineages)));
-  writers.push(new SimCommandClient(program("a1"), commands));
-  const querier = new SimQuerier(program("q1"), commands);
+  ].map((host) => new SimWriter(host, () => deployments.flatMap(({ lineages }) => lineages)));
+  writers.push(new SimCommandClient(program("a1"), commandLedger));
+  const querier = new SimQuerier(program("q1"), commandLedger);
   const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
   const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
   const services = new SimServices(program);
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => locks));
   const permitUsers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
-  const values = new ValueWorkload(testbed, cluster, [
+  const valueWorkload = new ValueWorkload(testbed, cluster, [
     program("v1"),
     program("v2", cluster.endpoints, false),
   ]);
@@ -83,10 +83,10 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
     cluster,
     deployments,
     programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...permitUsers]
-      .map((one) => one.program)
-      .concat(values.programs, services.programs, querier.program),
+      .map((user) => user.program)
+      .concat(valueWorkload.programs, services.programs, querier.program),
     watchers: caches.map((cache) => cache.program),
-    onReplaced: () => {
+    onClusterReplaced: () => {
       locks = new LockLedger();
       permits = new PermitLedger();
     },
@@ -98,7 +98,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   await requireProgress(testbed, writers, [...lockers, ...permitUsers, querier], 1);
   for (const user of [...permitUsers, querier]) user.stop();
   for (const locker of lockers) locker.releasesAtOnce = true;
-  await requireProgress(testbed, [], lockers, FAULT_FREE_ACQUISITIONS);
+  await requireProgress(testbed, [], lockers, LOCK_ACQUISITIONS_AFTER_FAULTS);
   for (const user of [...writers, ...lockers]) user.stop();
   await testbed.runFor(100);
   requireInvariant(
@@ -106,17 +106,17 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
     "Watches Tell All",
     () => "a watcher of a healed cluster lacks a change",
   );
-  await values.finish();
+  await valueWorkload.finish();
   for (const mirror of mirrors) await mirror.check(testbed);
   await services.check(testbed);
   if (testbed.random.fork("has outages").chance(0.5)) await checkOutages(testbed, cluster, program);
-  await checkBusyHolder(testbed, cluster, (endpoints) => program("busy", endpoints));
-  await checkSpecialCluster(testbed);
+  await checkBusyLockHolder(testbed, cluster, (endpoints) => program("busy", endpoints));
+  await checkOneExtraScenario(testbed);
 }
 
 /** Ends the run with one randomly chosen scenario that needs a cluster of its own. */
-async function checkSpecialCluster(testbed: Testbed): Promise<void> {
-  if (testbed.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
+async function checkOneExtraScenario(testbed: Testbed): Promise<void> {
+  if (testbed.random.fork("has a tight budget").chance(TIGHT_MEMORY_BUDGET_CHANCE)) {
     await checkTightBudget(testbed);
   } else if (testbed.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
     await checkSlowMember(testbed);
@@ -193,20 +193,20 @@ async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
 function deploy(
   testbed: Testbed,
   plan: SimulationPlan,
-  commands: CommandLedger,
+  commandLedger: CommandLedger,
 ): Record<"cluster" | "neighbour", Deployment> {
   const random = testbed.random.fork("deployments");
   const size = plan.configuration.voters.length;
   const cluster: Deployment = new Deployment(testbed, {
     name: "main",
     hosts: nodeNames(size === 1 ? 1 : Math.min(5, Math.max(3, size - 1))),
-    storeLimits: plan.store?.limits ?? STORE_LIMITS,
-    applicationOf: (boot) =>
+    storeLimits: plan.store?.limits ?? DEFAULT_STORE_LIMITS,
+    createApplication: (boot) =>
       new SimApplication(boot, (execution) => {
         // Fail the run directly: the node would mistake a thrown violation for a failure of its
         // application.
         try {
-          commands.recordExecution(execution);
+          commandLedger.recordExecution(execution);
         } catch (error) {
           testbed.promises.fail(error);
         }
@@ -222,21 +222,23 @@ function deploy(
 }
 
 /**
- * Every writer must get a write acknowledged, and every other user must complete `turns` lock
- * acquisitions or queries.
+ * Every writer must get a write acknowledged, and every other user must complete
+ * `requiredCompletions` lock acquisitions or queries.
  */
 async function requireProgress(
   testbed: Testbed,
   writers: readonly Writer[],
   otherUsers: readonly (SimLockUser | SimPermitUser | SimQuerier)[],
-  turns: number,
+  requiredCompletions: number,
 ): Promise<void> {
-  const writeGoals = writers.map(({ writes }) => writes + 1);
-  const turnGoals = otherUsers.map((locker) => locker.turns + turns);
+  const writeGoals = writers.map(({ acknowledgedWriteCount }) => acknowledgedWriteCount + 1);
+  const completionGoals = otherUsers.map((user) => user.turns + requiredCompletions);
   const laggingPrograms = (): string[] =>
     [
-      ...writers.filter(({ writes }, at) => writes < (writeGoals[at] ?? 0)),
-      ...otherUsers.filter((locker, at) => locker.turns < (turnGoals[at] ?? 0)),
+      ...writers.filter(
+        ({ acknowledgedWriteCount }, at) => acknowledgedWriteCount < (writeGoals[at] ?? 0),
+      ),
+      ...otherUsers.filter((user, at) => user.turns < (completionGoals[at] ?? 0)),
     ].map(({ program }) => program.name);
   requireInvariant(
     await testbed.runUntil(() => laggingPrograms().length === 0, LIVENESS_LIMIT_MS),

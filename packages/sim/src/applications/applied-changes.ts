@@ -23,8 +23,8 @@ export class AppliedChanges {
   /** When a restore or a rebuild ended this lineage. Infinity until then. */
   endedAtMs: number = Infinity;
   /** Element r is the time at which any node first applied a revision after r. */
-  readonly #outdatedAtMs: number[] = [];
-  readonly #changes = new Map<number, readonly string[]>();
+  readonly #outdatedAtMsByRevision: number[] = [];
+  readonly #changesByRevision = new Map<number, readonly string[]>();
   /**
    * The lineage that this one was restored from. A restore does not apply the changes in the
    * backup's snapshots again, so {@link changesAt} looks them up in the earlier lineage.
@@ -38,7 +38,7 @@ export class AppliedChanges {
 
   changesAt(revision: number): readonly string[] {
     if (revision > this.revision) return [];
-    return this.#changes.get(revision) ?? this.#restoredFrom?.changesAt(revision) ?? [];
+    return this.#changesByRevision.get(revision) ?? this.#restoredFrom?.changesAt(revision) ?? [];
   }
 
   /**
@@ -46,7 +46,7 @@ export class AppliedChanges {
    * it is still current.
    */
   outdatedAtMs(revision: number): number {
-    return this.#outdatedAtMs[revision] ?? this.endedAtMs;
+    return this.#outdatedAtMsByRevision[revision] ?? this.endedAtMs;
   }
 
   /**
@@ -57,17 +57,19 @@ export class AppliedChanges {
     const newEvents: WatchEvent[] = [];
     const { changes } = machine;
     for (let revision = fromRevision + 1; revision <= machine.revision; revision++) {
-      if (this.#changes.has(revision)) continue;
+      if (this.#changesByRevision.has(revision)) continue;
       const events: WatchEvent[] = [];
       let position = changes.placeOf(revision);
       for (; position < changes.end && changes.revisionAt(position) === revision; position++) {
         events.push(machine.eventAt(position, false));
       }
-      this.#changes.set(revision, events.map(describeChange));
+      this.#changesByRevision.set(revision, events.map(describeChange));
       newEvents.push(...events);
     }
     this.revision = Math.max(this.revision, machine.revision);
-    while (this.#outdatedAtMs.length < this.revision) this.#outdatedAtMs.push(nowMs);
+    while (this.#outdatedAtMsByRevision.length < this.revision) {
+      this.#outdatedAtMsByRevision.push(nowMs);
+    }
     this.firstEpochRevision = Math.min(
       this.firstEpochRevision,
       machine.epochs[0]?.revision ?? Infinity,

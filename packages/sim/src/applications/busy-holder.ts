@@ -6,18 +6,18 @@ import type { Deployment } from "./deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";
 
 const TTL_MS = 10_000;
-const BLOCK_MS = 500;
+const LOOP_BLOCK_MS = 500;
 const DETECT_DELETION_LIMIT_MS = 1500;
 /** Longer than the client's connect timeout. */
-const LONG_BLOCK_MS = 1100;
-const CONNECT_LIMIT_MS = 30 * LONG_BLOCK_MS;
+const LONG_LOOP_BLOCK_MS = 1100;
+const CONNECT_LIMIT_MS = 30 * LONG_LOOP_BLOCK_MS;
 
 /**
  * Checks a lock holder that repeatedly blocks its event loop. In a healthy cluster, it must keep
  * its lock, even through a failover. It must learn promptly when its key is deleted. When it is cut
  * off, it must give up the lock before its lease expires.
  */
-export async function checkBusyHolder(
+export async function checkBusyLockHolder(
   testbed: Testbed,
   cluster: Deployment,
   startProgram: (endpoints: string[]) => SimProgram,
@@ -25,27 +25,28 @@ export async function checkBusyHolder(
   const program = startProgram(
     cluster.leader === null ? cluster.endpoints : [simAddress(cluster.leader.host)],
   );
-  await checkConnects(testbed, program);
+  await checkConnectsWhileBusy(testbed, program);
   const locks: Lock[] = [];
   program.run(async () => locks.push(await program.client.lock("busy", { ttlMs: TTL_MS })));
   await testbed.runUntil(() => locks.length > 0, TTL_MS);
   const [lock] = locks;
   requireInvariant(lock !== undefined, "Liveness", () => "a free lock is not granted");
 
-  const unblock = program.blockLoop(BLOCK_MS);
+  const unblock = program.blockEventLoop(LOOP_BLOCK_MS);
   await testbed.runFor(program.random.below(TTL_MS / 2));
   const { leader } = cluster;
   if (cluster.hosts.length > 1) leader?.crash(true);
-  await testbed.runFor(TTL_MS + BLOCK_MS);
+  await testbed.runFor(TTL_MS + LOOP_BLOCK_MS);
   requireInvariant(
     !lock.signal.aborted,
     "Leases Last",
-    () => `a holder that blocks for ${BLOCK_MS} ms lost its lock: ${String(lock.signal.reason)}`,
+    () =>
+      `a holder that blocks for ${LOOP_BLOCK_MS} ms lost its lock: ${String(lock.signal.reason)}`,
   );
 
   cluster.onChange = () => undefined;
   if (program.random.chance(0.5)) {
-    await checkCutOff(testbed, cluster, program, lock);
+    await checkLockLostWhenPartitioned(testbed, cluster, program, lock);
     return;
   }
   unblock();
@@ -59,12 +60,12 @@ export async function checkBusyHolder(
 
 /**
  * Checks that a program can connect while it blocks its event loop. The failover in
- * `checkBusyHolder` does not always cover this, because the client may already be connected to the
- * new leader.
+ * `checkBusyLockHolder` does not always cover this, because the client may already be connected to
+ * the new leader.
  */
-async function checkConnects(testbed: Testbed, program: SimProgram): Promise<void> {
+async function checkConnectsWhileBusy(testbed: Testbed, program: SimProgram): Promise<void> {
   let isServed = false;
-  const unblock = program.blockLoop(LONG_BLOCK_MS);
+  const unblock = program.blockEventLoop(LONG_LOOP_BLOCK_MS);
   program.run(async () => {
     const reply = await resultOrError(program.client.get("busy", { timeoutMs: CONNECT_LIMIT_MS }));
     isServed = !(reply instanceof RequestError);
@@ -72,15 +73,15 @@ async function checkConnects(testbed: Testbed, program: SimProgram): Promise<voi
   requireInvariant(
     await testbed.runUntil(() => isServed, CONNECT_LIMIT_MS),
     "Liveness",
-    () => `a program that blocks for ${LONG_BLOCK_MS} ms cannot connect`,
+    () => `a program that blocks for ${LONG_LOOP_BLOCK_MS} ms cannot connect`,
   );
   unblock();
-  // `blockLoop` pauses the simulated process and sets a timer to resume it. Wait until its last
-  // timer has fired, or that timer would cut short a pause of the next `blockLoop` call.
-  await testbed.runFor(LONG_BLOCK_MS);
+  // `blockEventLoop` pauses the simulated process and sets a timer to resume it. Wait until its last
+  // timer has fired, or that timer would cut short a pause of the next `blockEventLoop` call.
+  await testbed.runFor(LONG_LOOP_BLOCK_MS);
 }
 
-async function checkCutOff(
+async function checkLockLostWhenPartitioned(
   testbed: Testbed,
   cluster: Deployment,
   { name }: SimProgram,

@@ -11,24 +11,24 @@ export class CommandLedger {
    * The reply of each executed command, by lineage and log index. Each rebuild or restore of the
    * cluster starts a new lineage.
    */
-  readonly #replyAt = new Map<string, string>();
+  readonly #replyByLogPosition = new Map<string, string>();
   /**
    * The replies by command id. A restore can undo a command, so it may have several replies, but at
    * most one in each lineage.
    */
-  readonly #replies = new Map<string, Set<string>>();
-  readonly #notApplied = new Set<string>();
+  readonly #repliesByCommandId = new Map<string, Set<string>>();
+  readonly #idsReportedNotApplied = new Set<string>();
   /**
    * Every state that the simulated application has had on any member. A command's reply is the
    * state after that command.
    */
-  readonly #states = new Set(["0 commands with checksum 0"]);
+  readonly #reachedStates = new Set(["0 commands with checksum 0"]);
   /** By lineage, the highest command count that any client has observed. */
   readonly #observedCommandCounts = new Map<number, number>();
   readonly #currentLineage: () => number;
 
-  constructor(lineage: () => number) {
-    this.#currentLineage = lineage;
+  constructor(currentLineage: () => number) {
+    this.#currentLineage = currentLineage;
   }
 
   /** How many commands a linearizable query that begins now must see. */
@@ -44,13 +44,13 @@ export class CommandLedger {
    * linearizability, because the states of a lineage form a single sequence.
    * A null answer comes from a query that found fewer than `minCount` commands.
    */
-  begin(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
+  beginCall(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
     const lineage = this.#currentLineage();
     const requiredCount = isLinearizable ? this.observedCommandCount : 0;
     return (answer) => {
       const state = answer === null ? null : Buffer.from(answer).toString();
       requireInvariant(
-        state === null || this.#states.has(state),
+        state === null || this.#reachedStates.has(state),
         "Fresh Reads",
         () => `a call saw "${state}", which was never an application's state`,
       );
@@ -74,16 +74,19 @@ export class CommandLedger {
       () => `command ${id} was applied again at ${index}`,
     );
     const position = `${this.#currentLineage()}/${index}`;
-    const firstReply = this.#replyAt.get(position) ?? reply;
+    const firstReply = this.#replyByLogPosition.get(position) ?? reply;
     requireInvariant(
       reply === firstReply,
       "Determinism",
       () => `at ${index}, one application has ${firstReply}, and another ${reply}`,
     );
-    this.#replyAt.set(position, reply);
-    this.#states.add(reply);
-    this.#replies.set(id, (this.#replies.get(id) ?? new Set<string>()).add(reply));
-    this.#checkOutcome(id);
+    this.#replyByLogPosition.set(position, reply);
+    this.#reachedStates.add(reply);
+    this.#repliesByCommandId.set(
+      id,
+      (this.#repliesByCommandId.get(id) ?? new Set<string>()).add(reply),
+    );
+    this.#checkNotAppliedClaim(id);
   }
 
   checkResult(id: string, result: Uint8Array | RequestError): void {
@@ -91,25 +94,25 @@ export class CommandLedger {
       // The retry of an applied command fails as `invalid` if the store has discarded the command's
       // saved reply. The replies in this simulation are small and few, so none should be discarded.
       requireInvariant(
-        result.code !== "invalid" || !this.#replies.has(id),
+        result.code !== "invalid" || !this.#repliesByCommandId.has(id),
         "Exactly Once",
         () => `command ${id}: ${result.message}`,
       );
-      if (result.outcome === "notApplied") this.#notApplied.add(id);
-      this.#checkOutcome(id);
+      if (result.outcome === "notApplied") this.#idsReportedNotApplied.add(id);
+      this.#checkNotAppliedClaim(id);
       return;
     }
     const reply = Buffer.from(result).toString();
     requireInvariant(
-      this.#replies.get(id)?.has(reply) === true,
+      this.#repliesByCommandId.get(id)?.has(reply) === true,
       "Exactly Once",
       () => `command ${id} got the reply "${reply}", which no application gave to it`,
     );
   }
 
-  #checkOutcome(id: string): void {
+  #checkNotAppliedClaim(id: string): void {
     requireInvariant(
-      !this.#notApplied.has(id) || !this.#replies.has(id),
+      !this.#idsReportedNotApplied.has(id) || !this.#repliesByCommandId.has(id),
       "Honest Outcomes",
       () => `command ${id} failed as notApplied, but was applied`,
     );

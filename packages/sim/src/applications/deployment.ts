@@ -12,7 +12,7 @@ import type { NodeSettings, ServingNode } from "../machine/node-settings.ts";
 import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
 export interface DeploymentOptions extends Partial<
-  Pick<NodeSettings, "storeLimits" | "issuer" | "budgetBytes" | "applicationOf">
+  Pick<NodeSettings, "storeLimits" | "issuer" | "budgetBytes" | "createApplication">
 > {
   readonly name: string;
   /** Where n1, n2, … run. */
@@ -55,7 +55,7 @@ export class Deployment {
     this.#testbed = testbed;
     this.#options = options;
     this.#lineage = new AppliedChanges(options.name);
-    this.#install(this.#emptyData());
+    this.#createServersForLineage(this.#emptyData());
   }
 
   get endpoints(): string[] {
@@ -103,9 +103,9 @@ export class Deployment {
     this.#testbed.trace.record("restore", this.#options.name, 0);
     this.#lineage.endedAtMs = this.#testbed.nowMs;
     this.#lineage = new AppliedChanges(this.#options.name, lineage);
-    const copies = data.map((one) => one.copy());
+    const copies = data.map((memberData) => memberData.copy());
     forkInvariantChecker(copies);
-    this.#install(copies);
+    this.#createServersForLineage(copies);
   }
 
   /**
@@ -117,7 +117,7 @@ export class Deployment {
     this.#testbed.trace.record("rebuild", this.#options.name, 0);
     this.#lineage.endedAtMs = this.#testbed.nowMs;
     this.#lineage = new AppliedChanges(this.#options.name);
-    this.#install(this.#emptyData());
+    this.#createServersForLineage(this.#emptyData());
   }
 
   #emptyData(): MemberData[] {
@@ -129,40 +129,50 @@ export class Deployment {
     });
   }
 
-  #install(members: readonly MemberData[]): void {
+  #createServersForLineage(members: readonly MemberData[]): void {
     const { name, hosts, etcd } = this.#options;
     const lineageNumber = this.lineages.push(this.#lineage);
     const initialCluster = members.map(({ id }, at) => ({
       id,
       address: simAddress(hosts[at] ?? id),
     }));
-    const shared = { ...NODE_DEFAULTS, clusterId: name, ...this.#options, ...etcd, initialCluster };
+    const sharedSettings = {
+      ...NODE_DEFAULTS,
+      clusterId: name,
+      ...this.#options,
+      ...etcd,
+      initialCluster,
+    };
     this.#servers = members.map((data, at) => {
       const machine = hosts[at] ?? data.id;
-      const serial = `${name}-${lineageNumber}-${machine}`;
-      const perNode = { name: data.id, machine, serial, servesEtcd: etcd !== undefined };
-      return new SimNode(this.#testbed, { ...shared, ...perNode, ...this.#recorder() }, data);
+      const instanceId = `${name}-${lineageNumber}-${machine}`;
+      const perNode = { name: data.id, machine, instanceId, servesEtcd: etcd !== undefined };
+      return new SimNode(
+        this.#testbed,
+        { ...sharedSettings, ...perNode, ...this.#createRecordingHooks() },
+        data,
+      );
     });
   }
 
   /** Records what one node applies in the current lineage. */
-  #recorder(): Pick<NodeSettings, "observerOf" | "onServing"> {
+  #createRecordingHooks(): Pick<NodeSettings, "createObserver" | "onServing"> {
     const lineage = this.#lineage;
-    let revision = 0;
+    let lastRecordedRevision = 0;
     return {
       onServing: (node, machine) => {
-        revision = machine.revision;
-        lineage.record(machine, revision, this.#testbed.nowMs);
+        lastRecordedRevision = machine.revision;
+        lineage.record(machine, lastRecordedRevision, this.#testbed.nowMs);
         this.#options.etcd?.onServing(node);
       },
-      observerOf: (machine) => ({
+      createObserver: (machine) => ({
         onApplied: (entry, result) => {
-          const events = lineage.record(machine, revision, this.#testbed.nowMs);
+          const events = lineage.record(machine, lastRecordedRevision, this.#testbed.nowMs);
           for (const event of events) this.onChange(event);
-          revision = machine.revision;
+          lastRecordedRevision = machine.revision;
           this.#options.onApplied?.(entry, result, machine);
         },
-        onSnapshotInstalled: () => (revision = machine.revision),
+        onSnapshotInstalled: () => (lastRecordedRevision = machine.revision),
       }),
     };
   }

@@ -6,19 +6,19 @@ import type { Deployment } from "./deployment.ts";
 import { beginOutage, OUTAGE_KINDS, type OutageKind } from "./outage.ts";
 import type { Testbed } from "../machine/testbed.ts";
 
-const PREFIX = "outlast/";
+const KEY_PREFIX = "outlast/";
 const TTLS_MS = [2000, 3000, 5000];
 /**
  * The extra time that leases get after an outage, as the manual promises. The value is repeated
  * here instead of imported from the node, so that a wrong value there fails this check.
  */
-const GRACE_MS = 10_000;
+const LEASE_GRACE_MS = 10_000;
 /** Time for an election, a client's reconnection, and the leader's next check for expired leases. */
-const SLACK_MS = 3000;
+const RECOVERY_SLACK_MS = 3000;
 const SETUP_LIMIT_MS = 30_000;
 /**
  * Imitates the reconnect backoff of etcd's gRPC clients. `maxMs` is the longest pause between
- * retries that `GRACE_MS` is meant to cover.
+ * retries that `LEASE_GRACE_MS` is meant to cover.
  */
 const BACKOFF = { firstMs: 1000, factor: 1.6, maxMs: 5000 };
 
@@ -49,10 +49,10 @@ function randomOutagePlan({ random: rootRandom }: Testbed): OutagePlan {
 export async function checkOutages(
   testbed: Testbed,
   cluster: Deployment,
-  start: (name: string) => SimProgram,
+  startProgram: (name: string) => SimProgram,
   { outages, gapMs, hasFailover }: OutagePlan = randomOutagePlan(testbed),
 ): Promise<void> {
-  const holders = new LeaseHolders(start("holders"));
+  const holders = new LeaseHolders(startProgram("holders"));
   requireInvariant(
     await testbed.runUntil(() => holders.isReady, SETUP_LIMIT_MS),
     "Liveness",
@@ -62,32 +62,32 @@ export async function checkOutages(
     .map(({ kind, durationMs }) => `${kind} for ${durationMs} ms`)
     .join(", ");
   const { onChange } = cluster;
-  let isDeadKeyGone = false;
+  let hasDeadClientKeyExpired = false;
   cluster.onChange = (event) => {
     onChange(event);
     const key = Buffer.from(event.kv.key).toString();
-    if (event.type !== "delete" || !key.includes(PREFIX)) return;
-    isDeadKeyGone = true;
+    if (event.type !== "delete" || !key.includes(KEY_PREFIX)) return;
+    hasDeadClientKeyExpired = true;
     requireInvariant(
-      key === `${PREFIX}dead`,
+      key === `${KEY_PREFIX}dead`,
       "Leases Last",
       () => `${key} was being renewed, but expired after an outage: ${description}`,
     );
   };
   await testbed.runFor(holders.program.random.below(1500));
   for (const { kind, durationMs } of outages) {
-    const end = beginOutage(testbed, cluster, kind);
+    const endOutage = beginOutage(testbed, cluster, kind);
     await testbed.runFor(durationMs);
-    end();
+    endOutage();
     await testbed.runFor(gapMs);
   }
   const crashedLeader = hasFailover && cluster.hosts.length > 1 ? cluster.leader : null;
   crashedLeader?.crash(true);
-  await testbed.runFor(SLACK_MS);
+  await testbed.runFor(RECOVERY_SLACK_MS);
   crashedLeader?.start();
-  await testbed.runFor(GRACE_MS + Math.max(...TTLS_MS));
+  await testbed.runFor(LEASE_GRACE_MS + Math.max(...TTLS_MS));
   requireInvariant(
-    isDeadKeyGone,
+    hasDeadClientKeyExpired,
     "Leases Last",
     () => `the key of a dead client has not expired after an outage: ${description}`,
   );
@@ -108,12 +108,12 @@ class LeaseHolders {
     this.program = program;
     program.run(async () => {
       const { client } = program;
-      await client.namespace(PREFIX).register("web", "address", { ttlMs: 3000 });
+      await client.namespace(KEY_PREFIX).register("web", "address", { ttlMs: 3000 });
       for (const ttlMs of TTLS_MS) {
-        const id = await this.#put(`ttl-${ttlMs}`, ttlMs);
-        program.run(() => this.#renew(id, ttlMs));
+        const id = await this.#putWithNewLease(`ttl-${ttlMs}`, ttlMs);
+        program.run(() => this.#keepRenewing(id, ttlMs));
       }
-      await this.#put("dead", 3000);
+      await this.#putWithNewLease("dead", 3000);
       this.isReady = true;
     });
   }
@@ -123,14 +123,14 @@ class LeaseHolders {
     this.program.run(() => this.program.client.close());
   }
 
-  async #put(name: string, ttlMs: number): Promise<LeaseId> {
+  async #putWithNewLease(name: string, ttlMs: number): Promise<LeaseId> {
     const { client } = this.program;
     const { id } = await client.grantLease(ttlMs, { keepAlive: false });
-    await client.put(`${PREFIX}${name}`, "", { lease: id });
+    await client.put(`${KEY_PREFIX}${name}`, "", { lease: id });
     return id;
   }
 
-  async #renew(id: LeaseId, ttlMs: number): Promise<void> {
+  async #keepRenewing(id: LeaseId, ttlMs: number): Promise<void> {
     let backoffMs = BACKOFF.firstMs;
     while (this.#isActive) {
       const renewal = await resultOrError(

@@ -4,9 +4,9 @@ import type {
   QueryHandler,
   StreamingApplication,
 } from "@quorate/node/internal/kv/application";
-import type { Boot } from "../machine/node-settings.ts";
+import type { BootContext } from "../machine/node-settings.ts";
 
-const CHUNKS = 4;
+const SNAPSHOT_CHUNKS = 4;
 /**
  * The longest pause between two chunks while a snapshot is saved or loaded. It is long enough for
  * commands and faults to occur in between.
@@ -29,22 +29,22 @@ export interface Execution {
  */
 export class SimApplication implements StreamingApplication, QueryHandler {
   readonly answersQueries = true;
-  #ids: string[] = [];
+  #appliedCommandIds: string[] = [];
   #checksum = 0;
   readonly #onExecuted: (execution: Execution) => void;
   readonly #pause: () => Promise<void>;
 
-  constructor({ clock, random }: Boot, onExecuted: (execution: Execution) => void) {
+  constructor({ clock, random }: BootContext, onExecuted: (execution: Execution) => void) {
     this.#onExecuted = onExecuted;
-    const pauses = random.fork("application");
+    const pauseRandom = random.fork("application");
     this.#pause = () =>
-      new Promise((resolve) => void clock.after(pauses.below(PAUSE_MAX_MS), resolve));
+      new Promise((resolve) => void clock.after(pauseRandom.below(PAUSE_MAX_MS), resolve));
   }
 
   apply(command: Uint8Array, { index, timeMs }: CommandContext): Uint8Array {
     const id = Buffer.from(command).toString();
-    const isRepeat = this.#ids.includes(id);
-    this.#ids.push(id);
+    const isRepeat = this.#appliedCommandIds.includes(id);
+    this.#appliedCommandIds.push(id);
     this.#checksum = crc32(`${id} ${index} ${timeMs}`, this.#checksum);
     const reply = this.hash();
     this.#onExecuted({ id, index, reply, isRepeat });
@@ -56,17 +56,17 @@ export class SimApplication implements StreamingApplication, QueryHandler {
    * before that.
    */
   query(query: Uint8Array): Uint8Array | null {
-    return this.#ids.length < Number(Buffer.from(query).toString())
+    return this.#appliedCommandIds.length < Number(Buffer.from(query).toString())
       ? null
       : Buffer.from(this.hash());
   }
 
   async *save(): AsyncIterable<Uint8Array> {
-    const words = [this.#checksum, ...this.#ids];
-    const perChunk = Math.ceil(words.length / CHUNKS);
-    while (words.length > 0) {
+    const unsavedFields = [this.#checksum, ...this.#appliedCommandIds];
+    const fieldsPerChunk = Math.ceil(unsavedFields.length / SNAPSHOT_CHUNKS);
+    while (unsavedFields.length > 0) {
       await this.#pause();
-      yield Buffer.from(words.splice(0, perChunk).join(" "));
+      yield Buffer.from(unsavedFields.splice(0, fieldsPerChunk).join(" "));
     }
   }
 
@@ -75,15 +75,15 @@ export class SimApplication implements StreamingApplication, QueryHandler {
    * during the load, the command sees half-loaded state, and its reply reveals the bug.
    */
   async loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    this.#ids = [];
+    this.#appliedCommandIds = [];
     for await (const chunk of chunks) {
-      this.#ids.push(...Buffer.from(chunk).toString().split(" "));
+      this.#appliedCommandIds.push(...Buffer.from(chunk).toString().split(" "));
       await this.#pause();
     }
-    this.#checksum = Number(this.#ids.shift());
+    this.#checksum = Number(this.#appliedCommandIds.shift());
   }
 
   hash(): string {
-    return `${this.#ids.length} commands with checksum ${this.#checksum}`;
+    return `${this.#appliedCommandIds.length} commands with checksum ${this.#checksum}`;
   }
 }

@@ -38,7 +38,11 @@ export class SimCache {
   /** Whether this cache has received every change to the writers' keys so far. */
   get isCaughtUp(): boolean {
     const { lineage } = this.#deployment;
-    return this.#matches(lineage, this.#startRevision, Math.max(lineage.revision, this.#revision));
+    return this.#deliveredChangesMatch(
+      lineage,
+      this.#startRevision,
+      Math.max(lineage.revision, this.#revision),
+    );
   }
 
   async #listAndWatch(): Promise<void> {
@@ -52,8 +56,8 @@ export class SimCache {
     for await (const change of watch) {
       world.trace.record("watched", name, change.revision);
       this.#deliveredChanges.set(change.revision, change.events.map(describeChange).join());
-      const matching = this.#deployment.lineages.filter((lineage) => {
-        const matches = this.#matches(lineage, this.#startRevision, change.revision);
+      const matchingLineages = this.#deployment.lineages.filter((lineage) => {
+        const matches = this.#deliveredChangesMatch(lineage, this.#startRevision, change.revision);
         // A lineage that has not reached this revision may still match later, so do not rule it out
         // yet. This happens after a restore: the cluster applies the end of its log only once it
         // has a leader.
@@ -61,7 +65,7 @@ export class SimCache {
         return matches && !this.#ruledOutLineages.has(lineage);
       });
       requireInvariant(
-        change.revision > this.#revision && matching.length > 0,
+        change.revision > this.#revision && matchingLineages.length > 0,
         "One History",
         () =>
           `${name} saw revision ${change.revision} after ${this.#revision}: no lineage has both`,
@@ -70,7 +74,7 @@ export class SimCache {
     }
   }
 
-  #matches(lineage: AppliedChanges, from: number, to: number): boolean {
+  #deliveredChangesMatch(lineage: AppliedChanges, from: number, to: number): boolean {
     for (let revision = to; revision >= from; revision--) {
       const changes = lineage
         .changesAt(revision)

@@ -10,7 +10,7 @@ const PAUSE_MEAN_MS = 120;
  */
 export class SimCommandClient {
   readonly program: SimProgram;
-  writes = 0;
+  acknowledgedWriteCount = 0;
   readonly #ledger: CommandLedger;
   #sent = 0;
   #isActive = true;
@@ -36,12 +36,12 @@ export class SimCommandClient {
   async #send(): Promise<void> {
     const { client, name, world } = this.program;
     const id = `${name}-${++this.#sent}`;
-    const check = this.#ledger.begin(true);
+    const check = this.#ledger.beginCall(true);
     const result = await resultOrError(client.apply(id));
     world.trace.record("command", name, result instanceof RequestError ? result.code : id);
     this.#ledger.checkResult(id, result);
     if (result instanceof RequestError) return;
     check(result);
-    this.writes += 1;
+    this.acknowledgedWriteCount += 1;
   }
 }

@@ -8,7 +8,7 @@ import type { AppliedChanges } from "./applied-changes.ts";
 
 const PREFIX = "mirrored/";
 const KEYS = ["a", "b", "c", "d", "e"].map((name) => `${PREFIX}${name}`);
-const AGE_CHECK_MEAN_US = 100_000;
+const AGE_CHECK_MEAN_INTERVAL_US = 100_000;
 const CATCH_UP_LIMIT_MS = 30_000;
 
 type Content = ReadonlyMap<string, string>;
@@ -27,7 +27,7 @@ export class SimMirrorUser {
    * The mirrored keys at each revision, for each lineage. A lineage is one history of the cluster:
    * a rebuild or restore starts a new one.
    */
-  readonly #contents = new Map<AppliedChanges, Content[]>();
+  readonly #contentsByLineage = new Map<AppliedChanges, Content[]>();
   readonly #copyFromChanges = new Map<string, string>();
   #mirror: Mirror<string> | null = null;
   #isActive = true;
@@ -38,8 +38,8 @@ export class SimMirrorUser {
     program.run(async () => {
       const mirror = await this.#open();
       this.#mirror = mirror;
-      this.#checkAge(mirror);
-      await Promise.all([this.#readChanges(mirror), this.#write(mirror)]);
+      this.#checkAgePeriodically(mirror);
+      await Promise.all([this.#readChanges(mirror), this.#writeUntilStopped(mirror)]);
     });
   }
 
@@ -75,12 +75,12 @@ export class SimMirrorUser {
    * process, so it also runs while the program is paused, and sees what the program would read on
    * resuming.
    */
-  #checkAge(mirror: Mirror<string>): void {
+  #checkAgePeriodically(mirror: Mirror<string>): void {
     if (!this.#isActive) return;
     const { program } = this;
-    checkMirrorAge(program, mirror, this.#lineagesWith(mirror.revision, readContent(mirror)));
-    const delayUs = Math.ceil(program.random.exponential(AGE_CHECK_MEAN_US));
-    program.world.scheduler.schedule(delayUs, () => this.#checkAge(mirror));
+    checkMirrorAge(program, mirror, this.#lineagesMatching(mirror.revision, readContent(mirror)));
+    const delayUs = Math.ceil(program.random.exponential(AGE_CHECK_MEAN_INTERVAL_US));
+    program.world.scheduler.schedule(delayUs, () => this.#checkAgePeriodically(mirror));
   }
 
   async #open(): Promise<Mirror<string>> {
@@ -88,10 +88,10 @@ export class SimMirrorUser {
     // The mirror calls this validator for each value, in the middle of processing a revision. The
     // validator sometimes sleeps, and then checks that the mirror does not expose the
     // half-processed revision.
-    const json = async (value: unknown): Promise<string> => {
+    const validateValue = async (value: unknown): Promise<string> => {
       if (random.chance(0.2)) await this.program.sleep(random.exponential(10));
       if (this.#mirror !== null) {
-        this.#compare("mirror", this.#mirror.revision, readContent(this.#mirror));
+        this.#requireMatchesStore("mirror", this.#mirror.revision, readContent(this.#mirror));
       }
       return JSON.stringify(value);
     };
@@ -102,7 +102,7 @@ export class SimMirrorUser {
     };
     for (;;) {
       const mirror = await resultOrError(
-        client.mirror({ prefix: PREFIX }, { json, onStateChange }),
+        client.mirror({ prefix: PREFIX }, { json: validateValue, onStateChange }),
       );
       if (!(mirror instanceof RequestError)) return mirror;
     }
@@ -125,13 +125,13 @@ export class SimMirrorUser {
         if (event.type === "put") this.#copyFromChanges.set(event.key, event.value);
         else this.#copyFromChanges.delete(event.key);
       }
-      this.#compare("copy", revision, this.#copyFromChanges);
+      this.#requireMatchesStore("copy", revision, this.#copyFromChanges);
       lastRevision = revision;
       if (random.chance(0.1)) await this.program.sleep(random.exponential(500));
     }
   }
 
-  async #write(mirror: Mirror<string>): Promise<void> {
+  async #writeUntilStopped(mirror: Mirror<string>): Promise<void> {
     const { client, name, random } = this.program;
     let count = 0;
     while (this.#isActive) {
@@ -148,7 +148,7 @@ export class SimMirrorUser {
         requireInvariant(
           waitResult instanceof RequestError ||
             (mirror.revision >= revision &&
-              this.#lineagesWith(mirror.revision, readContent(mirror)).some(hasWrite)),
+              this.#lineagesMatching(mirror.revision, readContent(mirror)).some(hasWrite)),
           "Mirrors Match",
           () => `${name} has waited for revision ${revision}, but its mirror lacks that write`,
         );
@@ -158,16 +158,16 @@ export class SimMirrorUser {
     }
   }
 
-  #compare(what: string, revision: number, content: Content): void {
+  #requireMatchesStore(copyName: string, revision: number, content: Content): void {
     requireInvariant(
-      this.#lineagesWith(revision, content).length > 0,
+      this.#lineagesMatching(revision, content).length > 0,
       "Mirrors Match",
       () =>
-        `${this.program.name}'s ${what} has ${formatContent(content)} at revision ${revision}, which the store never had`,
+        `${this.program.name}'s ${copyName} has ${formatContent(content)} at revision ${revision}, which the store never had`,
     );
   }
 
-  #lineagesWith(revision: number, content: Content): AppliedChanges[] {
+  #lineagesMatching(revision: number, content: Content): AppliedChanges[] {
     const text = formatContent(content);
     return this.#deployment.lineages.filter(
       (lineage) =>
@@ -176,8 +176,8 @@ export class SimMirrorUser {
   }
 
   #contentAt(lineage: AppliedChanges, revision: number): Content {
-    const contents = this.#contents.get(lineage) ?? [new Map<string, string>()];
-    this.#contents.set(lineage, contents);
+    const contents = this.#contentsByLineage.get(lineage) ?? [new Map<string, string>()];
+    this.#contentsByLineage.set(lineage, contents);
     while (contents.length <= revision) {
       const content = new Map(contents.at(-1));
       for (const change of lineage.changesAt(contents.length)) {

@@ -38,7 +38,7 @@ export class SimQuerier {
     const waitMs = random.pick([0, 0, 300]);
     const minCount = waitMs === 0 ? 0 : this.#ledger.observedCommandCount + random.below(2);
     const member = random.chance(0.6) ? { endpoint: random.pick(this.#endpoints) } : {};
-    const check = this.#ledger.begin(consistency === "linearizable", minCount);
+    const check = this.#ledger.beginCall(consistency === "linearizable", minCount);
     const result = await resultOrError(
       client.query(String(minCount), { consistency, waitMs, ...member }),
     );

@@ -10,7 +10,7 @@ const SETTLE_LIMIT_MS = 30_000;
  * The instance id of each simulated process. Two processes compete for the id "a", as when a
  * replacement starts before the old process has exited.
  */
-const IDS = ["a", "a", "b"] as const;
+const INSTANCE_IDS = ["a", "a", "b"] as const;
 
 /** A process that registers, updates its value, and occasionally deregisters and registers again. */
 class SimInstance {
@@ -20,7 +20,7 @@ class SimInstance {
   value = "";
   isActive = true;
   hasStopped = false;
-  #count = 0;
+  #valueCount = 0;
 
   constructor(program: SimProgram, id: string) {
     this.program = program;
@@ -51,8 +51,8 @@ class SimInstance {
   }
 
   #newValue(): string {
-    this.#count += 1;
-    this.value = `${this.program.name}-${this.#count}`;
+    this.#valueCount += 1;
+    this.value = `${this.program.name}-${this.#valueCount}`;
     return this.value;
   }
 }
@@ -68,11 +68,13 @@ export class SimServices {
   #isActive = true;
   #hasStoppedTampering = false;
 
-  constructor(program: (name: string) => SimProgram) {
-    const finder = program("finder");
-    this.#instances = IDS.map((id, at) => new SimInstance(program(`s${at + 1}`), id));
-    this.programs = [finder, ...this.#instances.map((instance) => instance.program)];
-    finder.run(() => this.#tamper(finder));
+  constructor(createProgram: (name: string) => SimProgram) {
+    const discoverer = createProgram("finder");
+    this.#instances = INSTANCE_IDS.map(
+      (id, at) => new SimInstance(createProgram(`s${at + 1}`), id),
+    );
+    this.programs = [discoverer, ...this.#instances.map((instance) => instance.program)];
+    discoverer.run(() => this.#discoverAndTamper(discoverer));
   }
 
   stop(): void {
@@ -92,7 +94,8 @@ export class SimServices {
       requireInvariant(
         await testbed.runUntil(() => this.#isSettled(), SETTLE_LIMIT_MS),
         "Services Stay Listed",
-        () => `discovery lists [${this.#listed()}], but the processes are ${this.#states()}`,
+        () =>
+          `discovery lists [${this.#formatListing()}], but the processes are ${this.#formatProcessStates()}`,
       );
     };
     await requireListed();
@@ -105,7 +108,7 @@ export class SimServices {
     requireInvariant(
       this.#discovery?.instances === instancesBefore,
       "Services Stay Listed",
-      () => `the keys of a calm service keep changing: ${this.#states()}`,
+      () => `the keys of a calm service keep changing: ${this.#formatProcessStates()}`,
     );
     for (const { program, registration } of this.#instances) {
       program.run(async () => await registration?.deregister());
@@ -121,28 +124,28 @@ export class SimServices {
     const holders = alive.filter(({ registration }) => registration?.state === "registered");
     return (
       alive.every(({ id }) => holders.some((holder) => holder.id === id)) &&
-      holders.map(({ id, value }) => `${id}=${value}`).join() === this.#listed()
+      holders.map(({ id, value }) => `${id}=${value}`).join() === this.#formatListing()
     );
   }
 
-  #listed(): string {
+  #formatListing(): string {
     return (this.#discovery?.instances ?? []).map(({ id, value }) => `${id}=${value}`).join();
   }
 
-  #states(): string {
+  #formatProcessStates(): string {
     return this.#instances
       .map(({ value, registration }) => `${value} ${registration?.state}`)
       .join(", ");
   }
 
-  async #tamper(program: SimProgram): Promise<void> {
+  async #discoverAndTamper(program: SimProgram): Promise<void> {
     const { client, random } = program;
     while (this.#discovery === null) {
       const discovery = await resultOrError(client.discover(SERVICE));
       if (!(discovery instanceof RequestError)) this.#discovery = discovery;
     }
     while (this.#isActive) {
-      const key = `services/${SERVICE}/${random.pick(IDS)}`;
+      const key = `services/${SERVICE}/${random.pick(INSTANCE_IDS)}`;
       if (random.chance(0.5)) await resultOrError(client.delete(key));
       else {
         // Like a process that registers and then dies.

@@ -17,7 +17,7 @@ interface AcknowledgedWrite {
  */
 export class SimWriter {
   readonly program: SimProgram;
-  writes = 0;
+  acknowledgedWriteCount = 0;
   readonly #lineages: () => readonly AppliedChanges[];
   #lastAcknowledged: AcknowledgedWrite | null = null;
   #mayChangeLineage = false;
@@ -26,14 +26,14 @@ export class SimWriter {
   constructor(program: SimProgram, lineages: () => readonly AppliedChanges[]) {
     this.program = program;
     this.#lineages = lineages;
-    program.run(() => this.#work());
+    program.run(() => this.#writeUntilStopped());
   }
 
   stop(): void {
     this.#isActive = false;
   }
 
-  async #work(): Promise<void> {
+  async #writeUntilStopped(): Promise<void> {
     const { program } = this;
     const { name, random } = program;
     let count = 0;
@@ -66,17 +66,19 @@ export class SimWriter {
       "Acknowledged Writes Survive",
       () => `${name}: ${change} was acknowledged at revision ${revision}, but never applied`,
     );
-    const last = this.#lastAcknowledged;
-    if (last !== null) {
+    const previousWrite = this.#lastAcknowledged;
+    if (previousWrite !== null) {
       requireInvariant(
-        last.cluster === lineage.cluster,
+        previousWrite.cluster === lineage.cluster,
         "One History",
-        () => `${name} has moved from the cluster ${last.cluster} to ${lineage.cluster}`,
+        () => `${name} has moved from the cluster ${previousWrite.cluster} to ${lineage.cluster}`,
       );
       requireInvariant(
-        this.#mayChangeLineage || lineage.changesAt(last.revision).includes(last.change),
+        this.#mayChangeLineage ||
+          lineage.changesAt(previousWrite.revision).includes(previousWrite.change),
         "One History",
-        () => `${name} writes to a lineage without its ${last.change}, and was not notified`,
+        () =>
+          `${name} writes to a lineage without its ${previousWrite.change}, and was not notified`,
       );
     }
     this.#lastAcknowledged = { revision, change, cluster: lineage.cluster };
@@ -84,6 +86,6 @@ export class SimWriter {
     // If this write precedes the lineage's first epoch, the client may move to another lineage
     // without noticing (decision 0017).
     this.#mayChangeLineage = revision <= lineage.firstEpochRevision;
-    this.writes += 1;
+    this.acknowledgedWriteCount += 1;
   }
 }

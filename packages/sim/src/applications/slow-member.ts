@@ -10,7 +10,7 @@ const LINK_BYTES_PER_MS = 40;
 const WRITE_INTERVAL_MS = 500;
 /** The size of each write. It makes the write rate three times the link's bandwidth. */
 const WRITE_BYTES = 3 * LINK_BYTES_PER_MS * WRITE_INTERVAL_MS;
-const LAG_TIME_MS = 14_000;
+const OVERLOAD_DURATION_MS = 14_000;
 const LIVENESS_LIMIT_MS = 30_000;
 const CHECK_INTERVAL_MS = 100;
 
@@ -24,29 +24,39 @@ const CHECK_INTERVAL_MS = 100;
 export async function checkSlowMember(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("slow member");
   const cluster = new Deployment(testbed, { name: "slow", hosts: ["slow1", "slow2", "slow3"] });
-  const eventually = async (isDone: () => boolean, text: string): Promise<void> =>
-    requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => text);
+  const eventually = async (isDone: () => boolean, failureMessage: string): Promise<void> =>
+    requireInvariant(
+      await testbed.runUntil(isDone, LIVENESS_LIMIT_MS),
+      "Liveness",
+      () => failureMessage,
+    );
   cluster.start();
   await eventually(() => cluster.leader !== null, "a new cluster elects no leader");
   await testbed.runFor(500);
 
   const { host } = random.pick(cluster.servers.filter(({ isLeader }) => !isLeader));
   const otherHosts = cluster.hosts.filter((other) => other !== host);
-  const program = (name: string, hosts: readonly string[]): SimProgram =>
+  const createProgram = (name: string, hosts: readonly string[]): SimProgram =>
     new SimProgram(name, testbed, random.fork(name), { endpoints: hosts.map(simAddress) });
   testbed.partition("confined", otherHosts);
-  const [mirrorProgram, watchProgram] = [program("confined", [host]), program("roaming", [host])];
+  const [mirrorProgram, watchProgram] = [
+    createProgram("confined", [host]),
+    createProgram("roaming", [host]),
+  ];
   const mirrors: Mirror[] = [];
   mirrorProgram.run(async () => mirrors.push(await mirrorProgram.client.mirror("time")));
-  const progress = startWatch(watchProgram);
-  await eventually(() => mirrors.length > 0 && progress.connects > 0, "a follower serves no watch");
+  const watchProgress = startWatch(watchProgram);
+  await eventually(
+    () => mirrors.length > 0 && watchProgress.connects > 0,
+    "a follower serves no watch",
+  );
 
   testbed.streams.links.limit(host, { down: { bytesPerMs: LINK_BYTES_PER_MS, delayUs: 0 } });
-  const writer = program("bulk", otherHosts);
+  const writer = createProgram("bulk", otherHosts);
   const success = [op.put("time", "now"), op.put("bulk", new Uint8Array(WRITE_BYTES))];
   /** The cluster's true history, which the clients' views are checked against. */
   const { lineage } = cluster;
-  for (let atMs = 0; atMs < LAG_TIME_MS; atMs += CHECK_INTERVAL_MS) {
+  for (let atMs = 0; atMs < OVERLOAD_DURATION_MS; atMs += CHECK_INTERVAL_MS) {
     if (atMs % WRITE_INTERVAL_MS === 0) {
       writer.run(() => resultOrError(writer.client.txn({ success })));
     }
@@ -54,10 +64,10 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
     for (const mirror of mirrors) checkMirrorAge(mirrorProgram, mirror, [lineage]);
   }
   requireInvariant(
-    progress.revision === lineage.revision && progress.connects === 2,
+    watchProgress.revision === lineage.revision && watchProgress.connects === 2,
     "Watches Tell All",
     () =>
-      `a watch at a lagging node has moved ${progress.connects - 1} times, and is at revision ${progress.revision} of ${lineage.revision}`,
+      `a watch at a lagging node has moved ${watchProgress.connects - 1} times, and is at revision ${watchProgress.revision} of ${lineage.revision}`,
   );
 
   testbed.streams.links.limit(host, {});
@@ -65,7 +75,9 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
     () => mirrors.every(({ state }) => state === "current"),
     "a mirror is not current although its node has caught up",
   );
-  for (const user of [mirrorProgram, watchProgram, writer]) user.run(() => user.client.close());
+  for (const clientProgram of [mirrorProgram, watchProgram, writer]) {
+    clientProgram.run(() => clientProgram.client.close());
+  }
   cluster.stop();
 }
 

@@ -6,14 +6,14 @@ import type { Testbed } from "../machine/testbed.ts";
 
 const BUDGET_BYTES: number = 1024 * 1024;
 const VALUE_BYTES = 40_000;
-const WRITES_AT_ONCE = 8;
+const CONCURRENT_WRITES_PER_CLIENT = 8;
 const LIVENESS_LIMIT_MS = 60_000;
 
 /**
  * The outcome of each write, by the unique marker key that the write also puts. True means
  * acknowledged, and false means refused. A write with an unknown outcome has no entry.
  */
-type Outcomes = Map<string, boolean>;
+type WriteOutcomes = Map<string, boolean>;
 
 /**
  * Checks that nodes with a tiny memory budget report correct outcomes and release all memory.
@@ -24,7 +24,7 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("tight budget");
   const hosts = ["t1", "t2", "t3"];
   const cluster = new Deployment(testbed, { name: "tight", hosts, budgetBytes: BUDGET_BYTES });
-  const program = (name: string, endpoints = cluster.endpoints): SimProgram =>
+  const createProgram = (name: string, endpoints = cluster.endpoints): SimProgram =>
     new SimProgram(name, testbed, random.fork(name), { endpoints, timeoutMs: 10_000 });
   const eventually = async (isDone: () => boolean, text: string): Promise<void> =>
     requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => text);
@@ -35,17 +35,19 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const reachableNodeIndex = random.below(hosts.length);
   testbed.partition("far", hosts.toSpliced(reachableNodeIndex, 1));
   const heavyClients = [
-    program("g1"),
-    program("g2"),
-    program("far", [cluster.endpoints[reachableNodeIndex] ?? ""]),
+    createProgram("g1"),
+    createProgram("g2"),
+    createProgram("far", [cluster.endpoints[reachableNodeIndex] ?? ""]),
   ];
-  const outcomes: Outcomes = new Map();
-  let running = 0;
-  for (const user of heavyClients) {
-    for (let at = 0; at < WRITES_AT_ONCE; at++) {
-      running += 1;
-      user.run(() =>
-        sendLargeRequests(user, `${user.name}-${at}`, outcomes).then(() => (running -= 1)),
+  const outcomes: WriteOutcomes = new Map();
+  let activeWriters = 0;
+  for (const program of heavyClients) {
+    for (let at = 0; at < CONCURRENT_WRITES_PER_CLIENT; at++) {
+      activeWriters += 1;
+      program.run(() =>
+        sendLargeRequests(program, `${program.name}-${at}`, outcomes).then(
+          () => (activeWriters -= 1),
+        ),
       );
     }
   }
@@ -58,9 +60,9 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
     testbed.after(random.below(500), () => restarted.start());
   });
   await testbed.runFor(1500);
-  await eventually(() => running === 0, "requests hang while the memory budget is short");
+  await eventually(() => activeWriters === 0, "requests hang while the memory budget is short");
 
-  const reader = program("modest");
+  const reader = createProgram("modest");
   const listing: { keys?: Set<string> } = {};
   reader.run(async () => {
     const { kvs } = await reader.client.list({ prefix: "done/" });
@@ -82,9 +84,11 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
     () => "a cluster with a tiny budget accepts no write",
   );
 
-  for (const user of [...heavyClients, reader]) user.run(() => user.client.close());
+  for (const program of [...heavyClients, reader]) {
+    program.run(() => program.client.close());
+  }
   const isMemoryReleased = (): boolean =>
-    cluster.servers.every(({ serving }) => serving?.budget.usedBytes === 0);
+    cluster.servers.every(({ servingNode }) => servingNode?.budget.usedBytes === 0);
   await eventually(isMemoryReleased, "a node holds memory for clients that have left");
   cluster.stop();
 }
@@ -92,12 +96,12 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
 async function sendLargeRequests(
   { client, random }: SimProgram,
   name: string,
-  outcomes: Outcomes,
+  outcomes: WriteOutcomes,
 ): Promise<void> {
   for (let round = 0; round < 2; round++) {
     const marker = `done/${name}-${round}`;
-    const large = op.put(`large/${random.below(3)}`, new Uint8Array(VALUE_BYTES));
-    const steps = random.chance(0.5) ? [large] : [large, op.list({ prefix: "large/" })];
+    const largePut = op.put(`large/${random.below(3)}`, new Uint8Array(VALUE_BYTES));
+    const steps = random.chance(0.5) ? [largePut] : [largePut, op.list({ prefix: "large/" })];
     const result = await resultOrError(client.txn({ success: [op.put(marker, ""), ...steps] }));
     if (!(result instanceof RequestError)) outcomes.set(marker, true);
     else if (result.outcome === "notApplied") outcomes.set(marker, false);

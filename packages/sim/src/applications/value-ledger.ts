@@ -5,15 +5,15 @@ import type { AppliedChanges } from "./applied-changes.ts";
  * The key prefix of the simulated client programs in value-workload.ts. The prefixes and keys below
  * are relative to it.
  */
-export const VALUES = "values/";
-export const ACCOUNTS = "accounts/";
-export const EXPIRING = "expiring/";
-export const COUNTER = "counter";
-export const RECEIPT = "receipt";
+export const VALUES_PREFIX = "values/";
+export const ACCOUNTS_PREFIX = "accounts/";
+export const EXPIRING_PREFIX = "expiring/";
+export const COUNTER_KEY = "counter";
+export const RECEIPT_KEY = "receipt";
 
 /**
  * A record of what a transaction read, for the checker. Each transaction that writes also puts this
- * record under {@link RECEIPT}.
+ * record under {@link RECEIPT_KEY}.
  */
 export interface Receipt {
   readonly id: string;
@@ -22,7 +22,7 @@ export interface Receipt {
 }
 
 /**
- * A value under {@link EXPIRING}. `dueMs` is when the key should expire, or null if it is
+ * A value under {@link EXPIRING_PREFIX}. `dueMs` is when the key should expire, or null if it is
  * permanent.
  */
 export interface ExpiringValue {
@@ -45,7 +45,7 @@ export class ValueLedger {
   /** The outcomes of transactions that wrote, by id. */
   readonly outcomes: Map<string, "applied" | "notApplied" | "unknown"> = new Map();
   /** The states of the accounts that read-only transactions saw. */
-  readonly snapshots: Set<string> = new Set();
+  readonly observedAccountStates: Set<string> = new Set();
   readonly #appliedAtMs = new Map<AppliedChanges, Map<number, number>>();
 
   noteApplied(lineage: AppliedChanges, revision: number, nowMs: number): void {
@@ -63,11 +63,11 @@ export class ValueLedger {
         () => `the transaction ${id} was reported as ${outcome}`,
       );
     }
-    for (const snapshot of this.snapshots) {
+    for (const observedState of this.observedAccountStates) {
       requireInvariant(
-        replays.some(({ accountStates }) => accountStates.has(snapshot)),
+        replays.some(({ accountStates }) => accountStates.has(observedState)),
         "Transactions Serialize",
-        () => `a transaction read "${snapshot}", which the store never held`,
+        () => `a transaction read "${observedState}", which the store never held`,
       );
     }
   }
@@ -79,25 +79,25 @@ class Replay {
   /** Every state that the accounts have had. */
   readonly accountStates = new Set([""]);
   readonly #values = new Map<string, string>();
-  #accounts = "";
+  #currentAccountState = "";
 
   constructor(lineage: AppliedChanges, appliedAtMs: ReadonlyMap<number, number> | undefined) {
     for (let revision = 1; revision <= lineage.revision; revision++) {
       for (const change of lineage.changesAt(revision)) {
-        const [type, key = "", ...words] = change.split(" ");
-        if (!key.startsWith(VALUES)) continue;
-        const name = key.slice(VALUES.length);
-        if (type === "put") this.#put(name, words.join(" "));
+        const [type, key = "", ...valueParts] = change.split(" ");
+        if (!key.startsWith(VALUES_PREFIX)) continue;
+        const name = key.slice(VALUES_PREFIX.length);
+        if (type === "put") this.#put(name, valueParts.join(" "));
         else this.#delete(name, appliedAtMs?.get(revision) ?? Infinity);
       }
-      const accounts = [...this.#values].filter(([name]) => name.startsWith(ACCOUNTS));
-      this.#accounts = describeAccounts(accounts);
-      this.accountStates.add(this.#accounts);
+      const accounts = [...this.#values].filter(([name]) => name.startsWith(ACCOUNTS_PREFIX));
+      this.#currentAccountState = describeAccounts(accounts);
+      this.accountStates.add(this.#currentAccountState);
     }
   }
 
   #put(name: string, value: string): void {
-    if (name === RECEIPT) {
+    if (name === RECEIPT_KEY) {
       const { id, saw } = JSON.parse(value) as Receipt;
       requireInvariant(
         !this.transactionIds.has(id),
@@ -105,12 +105,12 @@ class Replay {
         () => `the transaction ${id} was applied twice`,
       );
       requireInvariant(
-        saw === this.#accounts,
+        saw === this.#currentAccountState,
         "Transactions Serialize",
-        () => `${id} read "${saw}", but committed after "${this.#accounts}"`,
+        () => `${id} read "${saw}", but committed after "${this.#currentAccountState}"`,
       );
       this.transactionIds.add(id);
-    } else if (name === COUNTER && /^[1-9]/u.test(value)) {
+    } else if (name === COUNTER_KEY && /^[1-9]/u.test(value)) {
       const before = this.#values.get(name) ?? "0";
       requireInvariant(
         Number(value) === Number(before) + 1,
@@ -122,7 +122,7 @@ class Replay {
   }
 
   #delete(name: string, atMs: number): void {
-    if (name.startsWith(EXPIRING)) {
+    if (name.startsWith(EXPIRING_PREFIX)) {
       const { dueMs } = JSON.parse(this.#values.get(name) ?? "") as ExpiringValue;
       requireInvariant(
         dueMs !== null && atMs >= dueMs - 1,

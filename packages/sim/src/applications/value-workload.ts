@@ -5,17 +5,17 @@ import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";
 import {
-  ACCOUNTS,
-  COUNTER,
+  ACCOUNTS_PREFIX,
+  COUNTER_KEY,
   describeAccounts,
-  EXPIRING,
+  EXPIRING_PREFIX,
   type ExpiringValue,
-  RECEIPT,
+  RECEIPT_KEY,
   ValueLedger,
-  VALUES,
+  VALUES_PREFIX,
 } from "./value-ledger.ts";
 
-const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS + name);
+const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS_PREFIX + name);
 const TTL_MS = 2000;
 const PAUSE_MEAN_MS = 120;
 /**
@@ -24,12 +24,12 @@ const PAUSE_MEAN_MS = 120;
  */
 const READER_PAUSE_MS = 300;
 const WRITER_PAUSE_MS = 15;
-const LIMIT_MS = 30_000;
+const FINISH_TIMEOUT_MS = 30_000;
 /**
  * The namespace for testing open-ended ranges. It sorts before the programs' other keys, so a range
  * that escapes it would include them.
  */
-const SCRATCH = "a/";
+const OPEN_RANGE_NAMESPACE = "a/";
 
 /**
  * A workload of simulated client programs that use transactions, TTLs and JSON values, all inside a
@@ -55,12 +55,12 @@ export class ValueWorkload {
       this.#ledger.noteApplied(cluster.lineage, event.kv.modRevision, testbed.nowMs);
     };
     for (const program of programs) {
-      const space = program.client.namespace(VALUES);
-      this.#repeat(program, [() => this.#transact(program, space)]);
-      this.#repeat(program, [
-        () => this.#putExpiringKeys(program, space.namespace(EXPIRING)),
-        () => this.#incrementCounter(program, space),
-        () => this.#checkOpenRanges(program, space.namespace(SCRATCH)),
+      const keySpace = program.client.namespace(VALUES_PREFIX);
+      this.#startActionLoop(program, [() => this.#transact(program, keySpace)]);
+      this.#startActionLoop(program, [
+        () => this.#putExpiringKeys(program, keySpace.namespace(EXPIRING_PREFIX)),
+        () => this.#incrementCounter(program, keySpace),
+        () => this.#checkOpenRanges(program, keySpace.namespace(OPEN_RANGE_NAMESPACE)),
       ]);
     }
   }
@@ -69,9 +69,12 @@ export class ValueWorkload {
   async finish(): Promise<void> {
     this.#isActive = false;
     const testbed = this.#testbed;
-    const hasStopped = await testbed.runUntil(() => this.#runningLoops === 0, LIMIT_MS);
+    const hasStopped = await testbed.runUntil(() => this.#runningLoops === 0, FINISH_TIMEOUT_MS);
     requireInvariant(hasStopped, "Liveness", () => "a call of a recipe has not ended");
-    const hasExpired = await testbed.runUntil(() => this.#expiringKeys().length === 0, LIMIT_MS);
+    const hasExpired = await testbed.runUntil(
+      () => this.#expiringKeys().length === 0,
+      FINISH_TIMEOUT_MS,
+    );
     requireInvariant(
       hasExpired,
       "Keys Expire",
@@ -80,7 +83,7 @@ export class ValueWorkload {
     this.#ledger.check(this.#cluster.lineages);
   }
 
-  #repeat(program: SimProgram, actions: readonly (() => Promise<unknown>)[]): void {
+  #startActionLoop(program: SimProgram, actions: readonly (() => Promise<unknown>)[]): void {
     this.#runningLoops += 1;
     program.run(async () => {
       while (this.#isActive) {
@@ -100,51 +103,51 @@ export class ValueWorkload {
    * Runs a transaction that reads all accounts and usually changes one. It reads them all so that
    * concurrent transactions conflict, even if they change different accounts.
    */
-  async #transact(program: SimProgram, space: KeySpace): Promise<void> {
+  async #transact(program: SimProgram, keySpace: KeySpace): Promise<void> {
     const { random } = program;
     const id = `${program.name}-${(this.#lastTransactionId += 1)}`;
     const isReadOnly = random.chance(0.2);
     const run = async (tx: Tx): Promise<string> => {
       if (tx.attempt > 1) this.#testbed.coverage.add("transactionsRetried");
-      const snapshot = await readAccounts(
+      const accountState = await readAccounts(
         program,
         tx,
         isReadOnly ? READER_PAUSE_MS : WRITER_PAUSE_MS,
       );
       await program.sleep(random.exponential(30));
-      if (isReadOnly) return snapshot;
-      tx.put(RECEIPT, json({ id, saw: snapshot }));
+      if (isReadOnly) return accountState;
+      tx.put(RECEIPT_KEY, json({ id, saw: accountState }));
       if (random.chance(0.4)) tx.delete(random.pick(ACCOUNT_NAMES));
       else tx.put(random.pick(ACCOUNT_NAMES), id);
-      return snapshot;
+      return accountState;
     };
-    const result = await resultOrError(space.transact(run));
+    const result = await resultOrError(keySpace.transact(run));
     if (!isReadOnly) {
       this.#ledger.outcomes.set(id, result instanceof RequestError ? result.outcome : "applied");
-    } else if (typeof result === "string") this.#ledger.snapshots.add(result);
+    } else if (typeof result === "string") this.#ledger.observedAccountStates.add(result);
   }
 
   /**
    * Puts a few keys at once, so that they share a lease. Some puts replace an expiring key with a
    * permanent one.
    */
-  #putExpiringKeys({ random }: SimProgram, space: KeySpace): Promise<unknown> {
+  #putExpiringKeys({ random }: SimProgram, keySpace: KeySpace): Promise<unknown> {
     const put = (): Promise<unknown> => {
       const key = String(random.below(40));
-      if (random.chance(0.1)) return space.put(key, json({ dueMs: null }));
+      if (random.chance(0.1)) return keySpace.put(key, json({ dueMs: null }));
       const ttlMs = TTL_MS + random.below(100);
       const value = json({ dueMs: this.#testbed.nowMs + ttlMs });
       return random.chance(0.3)
-        ? space.putIfAbsent(key, value, { ttlMs })
-        : space.put(key, value, { ttlMs });
+        ? keySpace.putIfAbsent(key, value, { ttlMs })
+        : keySpace.put(key, value, { ttlMs });
     };
     return Promise.all(Array.from({ length: 1 + random.below(3) }, () => resultOrError(put())));
   }
 
   /** Increments a counter that is sometimes overwritten with an invalid value, and then repaired. */
-  async #incrementCounter({ random }: SimProgram, space: KeySpace): Promise<void> {
-    if (random.chance(0.15)) await space.put(COUNTER, random.pick(["{", '"7"', "-5"]));
-    const counters = space.json(parseCount);
+  async #incrementCounter({ random }: SimProgram, keySpace: KeySpace): Promise<void> {
+    if (random.chance(0.15)) await keySpace.put(COUNTER_KEY, random.pick(["{", '"7"', "-5"]));
+    const counters = keySpace.json(parseCount);
     const increment = (count = 0): number => {
       const isValid = Number.isInteger(count) && count >= 0;
       requireInvariant(isValid, "Values Are Valid", () => `an update was given ${count}`);
@@ -153,28 +156,28 @@ export class ValueWorkload {
     // Run several updates at once, so that some start from values that are not committed yet.
     const results = await Promise.all(
       Array.from({ length: 1 + random.below(4) }, () =>
-        resultOrError(counters.update(COUNTER, increment)),
+        resultOrError(counters.update(COUNTER_KEY, increment)),
       ),
     );
-    const invalidValueError = results.find((one) => one instanceof InvalidValueError);
+    const invalidValueError = results.find((result) => result instanceof InvalidValueError);
     if (invalidValueError === undefined) return;
     const key = Buffer.from(invalidValueError.key).toString();
-    requireInvariant(key === COUNTER, "Values Are Valid", () => `the error names ${key}`);
-    await counters.put(COUNTER, 0, { ifRevision: invalidValueError.modRevision });
+    requireInvariant(key === COUNTER_KEY, "Values Are Valid", () => `the error names ${key}`);
+    await counters.put(COUNTER_KEY, 0, { ifRevision: invalidValueError.modRevision });
   }
 
   /** Uses open-ended ranges, which must not reach the keys of the other programs. */
-  async #checkOpenRanges({ random }: SimProgram, space: KeySpace): Promise<void> {
-    const { revision } = await space.put(`s${random.below(3)}`, "");
+  async #checkOpenRanges({ random }: SimProgram, keySpace: KeySpace): Promise<void> {
+    const { revision } = await keySpace.put(`s${random.below(3)}`, "");
     const keys = random.pick([ALL_KEYS, { from: "s" }, { to: "t" }]);
-    await using watch = space.watch(keys, { startRevision: revision, timeoutMs: TTL_MS });
-    const seen = [...(await space.list(keys)).kvs];
-    seen.push(...(await space.deleteRange(keys, { prevKv: true })).prevKvs);
+    await using watch = keySpace.watch(keys, { startRevision: revision, timeoutMs: TTL_MS });
+    const seen = [...(await keySpace.list(keys)).kvs];
+    seen.push(...(await keySpace.deleteRange(keys, { prevKv: true })).prevKvs);
     // Wait with a timeout: the cluster may have been rebuilt or restored before the watch opened,
     // and then lacks the put.
-    const first = await Promise.race([resultOrError(watch.next()), this.#sleep(TTL_MS)]);
-    if (first !== null && !(first instanceof RequestError)) {
-      seen.push(...(first.value?.events.map(({ kv }) => kv) ?? []));
+    const firstWatchResult = await Promise.race([resultOrError(watch.next()), this.#sleep(TTL_MS)]);
+    if (firstWatchResult !== null && !(firstWatchResult instanceof RequestError)) {
+      seen.push(...(firstWatchResult.value?.events.map(({ kv }) => kv) ?? []));
     }
     const names = seen.map((record) => record.keyText());
     requireInvariant(
@@ -195,7 +198,7 @@ export class ValueWorkload {
     for (let revision = 1; revision <= lineage.revision; revision++) {
       for (const change of lineage.changesAt(revision)) {
         const [type, key = "", value = ""] = change.split(" ");
-        if (!key.startsWith(VALUES + EXPIRING)) continue;
+        if (!key.startsWith(VALUES_PREFIX + EXPIRING_PREFIX)) continue;
         if (type === "put" && (JSON.parse(value) as ExpiringValue).dueMs !== null) keys.add(key);
         else keys.delete(key);
       }
@@ -207,7 +210,7 @@ export class ValueWorkload {
 /** Reads the accounts as one range, or slowly one by one. */
 async function readAccounts(program: SimProgram, tx: Tx, pauseMs: number): Promise<string> {
   const records = [];
-  if (program.random.chance(0.5)) records.push(...(await tx.list({ prefix: ACCOUNTS })).kvs);
+  if (program.random.chance(0.5)) records.push(...(await tx.list({ prefix: ACCOUNTS_PREFIX })).kvs);
   else {
     for (const name of ACCOUNT_NAMES) {
       const { found } = await tx.get(name);

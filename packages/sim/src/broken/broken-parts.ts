@@ -61,22 +61,26 @@ export class AlteredValueCore extends RaftCore {
 
 /** On recovery, replaces the last committed entry with one of a different term. */
 export function createCorruptRecovery(): NodeParts {
-  let committed = 0;
+  let highestCommitIndex = 0;
   class CommitTrackingCore extends RaftCore {
     override takeOutput(): Output {
-      committed = Math.max(committed, this.view().commitIndex);
+      highestCommitIndex = Math.max(highestCommitIndex, this.view().commitIndex);
       return super.takeOutput();
     }
   }
   return {
     createCore: (config, recovered, ...others) =>
-      new CommitTrackingCore(config, replaceLastCommitted(recovered, committed), ...others),
+      new CommitTrackingCore(
+        config,
+        replaceLastCommitted(recovered, highestCommitIndex),
+        ...others,
+      ),
   };
 }
 
-function replaceLastCommitted(recovered: RecoveredState, committed: number): RecoveredState {
+function replaceLastCommitted(recovered: RecoveredState, commitIndex: number): RecoveredState {
   const { hardState, beforeFirst } = recovered;
-  const entries = recovered.entries.slice(0, committed - beforeFirst.index);
+  const entries = recovered.entries.slice(0, commitIndex - beforeFirst.index);
   const last = entries.pop();
   if (last === undefined) return recovered;
   const term = hardState.currentTerm + FUTURE_TERM_OFFSET;
@@ -92,22 +96,23 @@ function replaceLastCommitted(recovered: RecoveredState, committed: number): Rec
  * followers that know entry 1 to be committed, because the others would just truncate their logs.
  */
 export function createConflictingLeader(): NodeParts {
-  const committed = new Map<NodeId, number>();
+  const commitIndexByNode = new Map<NodeId, number>();
   class ConflictingLeaderCore extends RaftCore {
     readonly #id: NodeId;
 
     constructor(...args: ConstructorParameters<typeof RaftCore>) {
       super(...args);
       this.#id = args[0].nodeId;
-      committed.set(this.#id, this.view().commitIndex);
+      commitIndexByNode.set(this.#id, this.view().commitIndex);
     }
 
     override takeOutput(): Output {
       const output = super.takeOutput();
-      committed.set(this.#id, this.view().commitIndex);
-      const hasCommitted = ({ to }: Envelope): boolean => (committed.get(to) ?? 0) > 0;
+      commitIndexByNode.set(this.#id, this.view().commitIndex);
+      const recipientHasCommitted = ({ to }: Envelope): boolean =>
+        (commitIndexByNode.get(to) ?? 0) > 0;
       const messages = output.messages.map((envelope) =>
-        hasCommitted(envelope) ? withConflictingEntry(envelope) : envelope,
+        recipientHasCommitted(envelope) ? withConflictingEntry(envelope) : envelope,
       );
       return { ...output, messages };
     }
@@ -147,24 +152,24 @@ export class WrongMatchIndexCore extends RaftCore {
 
 /** A server whose no-op entries differ from those of all other servers. */
 export class DivergentNoopCore extends RaftCore {
-  readonly #name: Uint8Array;
+  readonly #nodeIdBytes: Uint8Array;
 
   constructor(...args: ConstructorParameters<typeof RaftCore>) {
     super(...args);
-    this.#name = Buffer.from(args[0].nodeId);
+    this.#nodeIdBytes = Buffer.from(args[0].nodeId);
   }
 
   override entryAt(index: number): LogEntry | null {
     const entry = super.entryAt(index);
-    return entry?.kind === "noop" ? { ...entry, data: this.#name } : entry;
+    return entry?.kind === "noop" ? { ...entry, data: this.#nodeIdBytes } : entry;
   }
 }
 
 /** A follower that ignores its leader's commit index. */
 export class IgnoredCommitCore extends RaftCore {
   override receive(from: NodeId, message: RaftMessage): void {
-    const isHeartbeat = message.type === "AppendEntries";
-    super.receive(from, isHeartbeat ? { ...message, leaderCommit: 0 } : message);
+    const isAppendEntries = message.type === "AppendEntries";
+    super.receive(from, isAppendEntries ? { ...message, leaderCommit: 0 } : message);
   }
 }
 
@@ -176,11 +181,11 @@ export class WrongValueStore extends KvStateMachine {
 }
 
 /** Reports that a retried write took effect at the retry's log index, instead of the original's. */
-export class RepeatingStore extends KvStateMachine {
+export class WrongRetryIndexStore extends KvStateMachine {
   override apply(entry: LogEntry): KvResult {
     const result = super.apply(entry);
-    const isEffect = result.kind === "put" || result.kind === "deleted";
-    return isEffect ? { ...result, at: { index: entry.index, term: entry.term } } : result;
+    const isWriteResult = result.kind === "put" || result.kind === "deleted";
+    return isWriteResult ? { ...result, at: { index: entry.index, term: entry.term } } : result;
   }
 }
 
@@ -205,11 +210,11 @@ export class HiddenChangeStore extends KvStateMachine {
  * A clock whose `nowMs` runs ten times too fast, while its timers still fire after the correct
  * delay.
  */
-export function fastClock(process: Clock): Clock {
+export function fastClock(baseClock: Clock): Clock {
   return {
-    nowMs: () => process.nowMs() * 10,
-    after: (delayMs, fn) => process.after(delayMs, fn),
-    soon: (fn) => process.soon(fn),
+    nowMs: () => baseClock.nowMs() * 10,
+    after: (delayMs, fn) => baseClock.after(delayMs, fn),
+    soon: (fn) => baseClock.soon(fn),
   };
 }
 

@@ -14,7 +14,7 @@ import {
   DivergentHashStore,
   FalseLeaderCore,
   CommitBeyondLogCore,
-  RepeatingStore,
+  WrongRetryIndexStore,
   IgnoredCommitCore,
   HiddenChangeStore,
   fixedVoteCore,
@@ -51,7 +51,7 @@ export interface Canary {
 }
 
 /** One node is enough to expose a store bug, and is faster. */
-const STORE_SIZES = { nodes: 1, clients: 1, sessions: 0, "store-users": 1 };
+const STORE_BUG_RUN_SIZES = { nodes: 1, clients: 1, sessions: 0, "store-users": 1 };
 
 /** A short run without faults. */
 const FAULT_FREE_RUN = {
@@ -140,7 +140,7 @@ export const CANARIES: readonly Canary[] = [
     claim: "a store reports that a duplicate took effect",
     invariant: "Exactly Once",
     says: /^n\d+: entry \d+ is \{"kind":"repeat"/u,
-    createParts: () => ({ createStateMachine: () => new RepeatingStore() }),
+    createParts: () => ({ createStateMachine: () => new WrongRetryIndexStore() }),
   },
   {
     claim: "a store reports the wrong branch of a transaction",
@@ -175,7 +175,7 @@ export const CANARIES: readonly Canary[] = [
 ];
 
 /** Seeds to try for each canary, since one run may not trigger its bug. */
-const TRIES = 8;
+const SEEDS_PER_CANARY = 8;
 
 /**
  * Tests the simulator itself, and returns a message for each problem. It checks that:
@@ -193,9 +193,9 @@ export async function blindSpots(firstSeed = 1): Promise<string[]> {
     problems.push(`${claim}: it broke ${seen}, not "${invariant}"`);
   }
   const enforced = findEnforcedMarks();
-  const missed = COVERAGE_MARKS.filter((mark) => !enforced.has(mark));
-  if (missed.length > 0) {
-    problems.push(`an idle campaign is not reported as missing ${missed.join(", ")}`);
+  const unenforcedMarks = COVERAGE_MARKS.filter((mark) => !enforced.has(mark));
+  if (unenforcedMarks.length > 0) {
+    problems.push(`an idle campaign is not reported as missing ${unenforcedMarks.join(", ")}`);
   }
   return problems;
 }
@@ -205,8 +205,10 @@ async function findFirstFailure(
   firstSeed: number,
 ): Promise<SimulationFailure | null> {
   const without = DISPENSABLE.filter((one) => !usesStore || one !== "store");
-  const sizes = usesStore ? { ...FAULT_FREE_RUN.sizes, ...STORE_SIZES } : FAULT_FREE_RUN.sizes;
-  for (let seed = firstSeed; seed < firstSeed + TRIES; seed++) {
+  const sizes = usesStore
+    ? { ...FAULT_FREE_RUN.sizes, ...STORE_BUG_RUN_SIZES }
+    : FAULT_FREE_RUN.sizes;
+  for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_CANARY; seed++) {
     const { failure } = await simulate(seed, {
       overrides: { ...FAULT_FREE_RUN, without, sizes, storage },
       parts: createParts(),

@@ -16,17 +16,17 @@ const SLACK_BYTES = 64 * 1024;
  * Time allowed for compaction. Writes have stopped, so this only has to cover one snapshot of a
  * small store.
  */
-const COMPACTION_US = 5_000_000;
+const COMPACTION_LIMIT_US = 5_000_000;
 
-const STALL_US = 20_000_000;
-const TRANSFER_LIMIT_US = 5_000_000;
+const DISK_STALL_US = 20_000_000;
+const TAKEOVER_LIMIT_US = 5_000_000;
 
-const LEADER_PAUSES = 3;
+const LEADER_PAUSE_COUNT = 3;
 const PAUSE_GAP_US = 100_000;
 
 const REJOINS_MAX = 3;
 const CUT_OFF_US = 1_000_000;
-const REJOIN_US = 600_000;
+const WAIT_AFTER_REJOIN_US = 600_000;
 /** How long a leader that receives nothing may prevent the election of another. */
 const STEP_DOWN_LIMIT_US = 30_000_000;
 /**
@@ -34,7 +34,7 @@ const STEP_DOWN_LIMIT_US = 30_000_000;
  * This is how much slower that voter's clock may run. Timeouts are random, so at this ratio the
  * voter is still first in about one round out of five.
  */
-const CLOCK_RATIO_MAX = 1.25;
+const VOTER_CLOCK_SLOWDOWN_MAX = 1.25;
 
 /**
  * Checks that every server compacts its log soon after the faults have ended (Raft §7). The entries
@@ -51,7 +51,7 @@ export async function requireBoundedLogs(
     SLACK_BYTES;
   const findOverLimit = (): SimNode | undefined =>
     cluster.nodes.find((node) => node.appliedBytesAboveSnapshot() > limitBytesOf(node));
-  await cluster.runUntil(() => findOverLimit() === undefined, COMPACTION_US);
+  await cluster.runUntil(() => findOverLimit() === undefined, COMPACTION_LIMIT_US);
   const node = findOverLimit();
   requireInvariant(
     node === undefined,
@@ -71,13 +71,13 @@ export async function checkStalledLeader(cluster: SimCluster): Promise<void> {
   const view = stalled?.view() ?? null;
   if (stalled === null || view === null) return;
   if (!hasQuorum(view.configuration, (id) => id !== stalled.id)) return;
-  cluster.trace.record("disk stall", stalled.id, STALL_US);
-  stalled.disk.trouble.stalledUntilUs = cluster.scheduler.nowUs + STALL_US;
-  let written = 0;
+  cluster.trace.record("disk stall", stalled.id, DISK_STALL_US);
+  stalled.disk.trouble.stalledUntilUs = cluster.scheduler.nowUs + DISK_STALL_US;
+  let writeCount = 0;
   let isAppliedByNewLeader = false;
   const tryWrite = (): boolean => {
     const leader = cluster.leader();
-    const value = Buffer.from(`${++written}`);
+    const value = Buffer.from(`${++writeCount}`);
     const command = encodeCommand({ kind: "put", key: Buffer.from("stall check"), value });
     leader?.propose(command, ({ kind }) => {
       isAppliedByNewLeader ||= kind === "applied" && leader !== stalled;
@@ -85,7 +85,7 @@ export async function checkStalledLeader(cluster: SimCluster): Promise<void> {
     return isAppliedByNewLeader;
   };
   requireInvariant(
-    await cluster.runUntilCaughtUp(tryWrite, TRANSFER_LIMIT_US),
+    await cluster.runUntilCaughtUp(tryWrite, TAKEOVER_LIMIT_US),
     "Liveness",
     () => `the disk of ${stalled.id} is stalled, and no other node serves writes`,
   );
@@ -133,7 +133,7 @@ export async function checkNoDisruption(
     cluster.unblock(cluster.nodes, [node]);
     if (isPaused) node.resume();
     cluster.trace.record("back", node.id, 0);
-    await cluster.runUntil(() => false, REJOIN_US);
+    await cluster.runUntil(() => false, WAIT_AFTER_REJOIN_US);
     const viewAfter = leader.view();
     requireInvariant(
       viewAfter?.role === "leader" && viewAfter.currentTerm === viewBefore.currentTerm,
@@ -159,7 +159,7 @@ export async function checkReadsAfterPause(
 ): Promise<void> {
   const { leaseReads, heartbeatTicks, electionTicks } = plan.raft;
   if (!leaseReads) return;
-  for (let times = 0; times < LEADER_PAUSES; times++) {
+  for (let times = 0; times < LEADER_PAUSE_COUNT; times++) {
     const leader = cluster.leader();
     const ticks = random.between(heartbeatTicks + 1, electionTicks - heartbeatTicks);
     leader?.pause(random.chance(0.5));
@@ -222,9 +222,9 @@ export async function checkLeadershipTransfer(
   cluster.trace.record("hand over", leader.id, target.id);
   leader.transferLeadership(target.id, () => {});
   const electionUs = plan.raft.electionTicks * plan.tickIntervalMs * 1000;
-  const leads = (): boolean => target.view()?.role === "leader";
+  const isTargetLeader = (): boolean => target.view()?.role === "leader";
   requireInvariant(
-    (await cluster.runUntil(leads, electionUs)) &&
+    (await cluster.runUntil(isTargetLeader, electionUs)) &&
       target.view()?.currentTerm === viewBefore.currentTerm + 1,
     "Liveness",
     () =>
@@ -254,7 +254,7 @@ export async function checkOneWayPartition(
   const hasOtherCandidate = otherNodes.some(
     ({ id, settings }) =>
       isVoter(viewBefore.configuration, id) &&
-      settings.clockRate * CLOCK_RATIO_MAX >= oldLeader.settings.clockRate,
+      settings.clockRate * VOTER_CLOCK_SLOWDOWN_MAX >= oldLeader.settings.clockRate,
   );
   if (plan.raft.plainElections === true && !hasOtherCandidate) return;
   cluster.trace.record("deafen", oldLeader.id, 0);

@@ -11,14 +11,14 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /** Time limit for each step, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 30_000_000;
-const RETRY_US = 1_000_000;
+const RETRY_INTERVAL_US = 1_000_000;
 /**
  * Time limit for the leader to give up promoting a new server that never replies. It is twice what
  * a leader with the slowest simulated clock needs.
  */
-const GIVE_UP_LIMIT_US = 15_000_000;
+const ABANDON_PROMOTION_LIMIT_US = 15_000_000;
 /** Time limit for notifying a reachable server of its removal. */
-const NOTIFY_LIMIT_US = 3_000_000;
+const REMOVAL_NOTICE_LIMIT_US = 3_000_000;
 
 /**
  * The probability that a run also checks a new server that never starts. Not every run does,
@@ -60,7 +60,7 @@ async function checkUnresponsiveLearner(cluster: SimCluster): Promise<void> {
   requireInvariant(
     await cluster.runUntil(
       () => leaderConfiguration(cluster)?.staging.includes(id) === false,
-      GIVE_UP_LIMIT_US,
+      ABANDON_PROMOTION_LIMIT_US,
     ),
     "Liveness",
     () => `the leader is still waiting for ${id}, which never started`,
@@ -83,7 +83,7 @@ async function checkRemoval(cluster: SimCluster, node: SimNode): Promise<void> {
     const view = node.view();
     return view !== null && !allMembers(view.configuration).includes(node.id);
   };
-  const isNotified = await cluster.runUntil(knowsOfRemoval, NOTIFY_LIMIT_US);
+  const isNotified = await cluster.runUntil(knowsOfRemoval, REMOVAL_NOTICE_LIMIT_US);
   const after = leader.view();
   if (after?.role !== "leader" || after.currentTerm !== before.currentTerm) return;
   requireInvariant(isNotified, "Liveness", () => `${node.id} was not notified of its removal`);
@@ -102,18 +102,18 @@ async function addStagingLearner(cluster: SimCluster, id: NodeId): Promise<void>
 /**
  * Keeps asking the leader for the configuration that `nextTarget` returns, until `nextTarget`
  * returns null.
- * @param failure what to report if that takes too long, such as "n4 is not added".
+ * @param timeoutMessage what to report if that takes too long, such as "n4 is not added".
  */
 export async function changeMembership(
   cluster: SimCluster,
-  failure: string,
+  timeoutMessage: string,
   nextTarget: (
     current: ConfigurationTarget,
     configuration: Configuration,
   ) => ConfigurationTarget | null,
 ): Promise<void> {
   let nextAttemptUs = 0;
-  const isDone = (): boolean => {
+  const checkDoneOrRequestChange = (): boolean => {
     const leader = cluster.leader();
     const configuration = leader?.view()?.configuration;
     if (leader === null || configuration === undefined) return false;
@@ -122,14 +122,14 @@ export async function changeMembership(
     const target = nextTarget({ voters, learners, staging, addresses }, configuration);
     if (target === null) return true;
     if (cluster.scheduler.nowUs < nextAttemptUs) return false;
-    nextAttemptUs = cluster.scheduler.nowUs + RETRY_US;
+    nextAttemptUs = cluster.scheduler.nowUs + RETRY_INTERVAL_US;
     leader.changeMembers(target, { expectedIndex: null, force: false }, () => undefined);
     return false;
   };
   requireInvariant(
-    await cluster.runUntil(isDone, STEP_LIMIT_US),
+    await cluster.runUntil(checkDoneOrRequestChange, STEP_LIMIT_US),
     "Liveness",
-    () => `in a calm cluster ${failure}`,
+    () => `in a calm cluster ${timeoutMessage}`,
   );
 }
 

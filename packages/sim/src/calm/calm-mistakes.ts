@@ -78,7 +78,7 @@ async function pauseMinority(
   return paused;
 }
 
-async function requireReply(
+async function sendAndRequireReply(
   administrator: SimAdministrator,
   attempt: ChangeAttempt,
   expected: string,
@@ -104,19 +104,27 @@ async function checkAddressChanges(
   { id }: SimNode,
   leader: SimNode,
 ): Promise<void> {
-  // First make sure that the leader's recorded address is right. `checkForcedWrongAddress` later gives the
-  // member a wrong address and restarts both nodes. They can reconnect only if the member knows the
-  // leader's address.
-  const toOwnAddress = addressChange(leader.id, simAddress(leader.id));
-  await requireReply(administrator, { change: toOwnAddress }, "done");
-  const toLeaderAddress = addressChange(id, `${leader.id}.other:7001`);
-  await requireReply(administrator, { change: toLeaderAddress, force: true }, "invalid");
-  await requireReply(
+  // First make sure that the leader's recorded address is right. `checkForcedWrongAddress` later
+  // gives the member a wrong address and restarts both nodes. They can reconnect only if the member
+  // knows the leader's address.
+  const correctLeaderAddress = addressChange(leader.id, simAddress(leader.id));
+  await sendAndRequireReply(administrator, { change: correctLeaderAddress }, "done");
+  const duplicateLeaderAddress = addressChange(id, `${leader.id}.other:7001`);
+  await sendAndRequireReply(
+    administrator,
+    { change: duplicateLeaderAddress, force: true },
+    "invalid",
+  );
+  await sendAndRequireReply(
     administrator,
     { change: addressChange(id, UNREACHABLE_ADDRESS) },
     "quorumAtRisk",
   );
-  await requireReply(administrator, { change: addressChange(id, `${id}.other:7001`) }, "done");
+  await sendAndRequireReply(
+    administrator,
+    { change: addressChange(id, `${id}.other:7001`) },
+    "done",
+  );
 }
 
 /** A removal that would leave too few responding voters must be refused. */
@@ -127,7 +135,7 @@ async function checkRemovalIsRefused(
   id: NodeId,
 ): Promise<void> {
   const attempt = { change: { kind: "remove", id }, dryRun: true } as const;
-  if (administrator !== null) await requireReply(administrator, attempt, "quorumAtRisk");
+  if (administrator !== null) await sendAndRequireReply(administrator, attempt, "quorumAtRisk");
   const configuration = leader.view()?.configuration;
   if (configuration === undefined) return;
   const { voters, learners, staging } = configuration;
@@ -153,7 +161,7 @@ async function checkForcedWrongAddress(
   member: SimNode,
   leader: SimNode,
 ): Promise<void> {
-  await requireReply(
+  await sendAndRequireReply(
     administrator,
     { change: addressChange(member.id, UNREACHABLE_ADDRESS), force: true },
     "done",
@@ -162,7 +170,7 @@ async function checkForcedWrongAddress(
   // because the member dials the leader.
   for (const node of [leader, member]) node.crash(true, node.disk.unsyncedBatches);
   for (const node of [leader, member]) node.start();
-  await requireReply(
+  await sendAndRequireReply(
     administrator,
     { change: addressChange(member.id, simAddress(member.id)) },
     "done",

@@ -33,14 +33,14 @@ export async function forceSnapshotConflict(
 ): Promise<void> {
   if (!plan.hasSnapshotConflict || plan.snapshots.logBytes === Number.MAX_SAFE_INTEGER) return;
   const oldLeader = cluster.leader();
-  const before = oldLeader?.view() ?? null;
-  if (oldLeader === null || before === null) return;
-  if (!hasQuorum(before.configuration, (id) => id !== oldLeader.id)) return;
+  const oldLeaderView = oldLeader?.view() ?? null;
+  if (oldLeader === null || oldLeaderView === null) return;
+  if (!hasQuorum(oldLeaderView.configuration, (id) => id !== oldLeader.id)) return;
   const otherNodes = cluster.nodes.filter((node) => node !== oldLeader);
   cluster.trace.record("cut off", oldLeader.id, 0);
   cluster.block([oldLeader], otherNodes);
   cluster.block(otherNodes, [oldLeader]);
-  const writer = new Writer(cluster, plan);
+  const writer = new LogFiller(cluster, plan);
   writer.write(oldLeader, plan.raft.trailingEntries + EXTRA_UNREPLICATED_ENTRIES, 0);
   if (plan.membershipChangeGapMeanUs !== null) addLearner(oldLeader, cluster.addNode());
   const successor = (): SimNode | null => {
@@ -49,7 +49,7 @@ export async function forceSnapshotConflict(
   };
   await cluster.runUntil(() => successor() !== null, STEP_LIMIT_US);
   const leader = successor();
-  if (leader !== null) await writer.writeUntilCompacted(leader, before.lastLogIndex);
+  if (leader !== null) await writer.writeUntilCompacted(leader, oldLeaderView.lastLogIndex);
   cluster.unblock([oldLeader], otherNodes);
   cluster.unblock(otherNodes, [oldLeader]);
   cluster.trace.record("back", oldLeader.id, 0);
@@ -67,18 +67,18 @@ export async function forceSnapshotConflict(
 function isCaughtUp(node: SimNode, leader: SimNode | null): boolean {
   const [nodeState, leaderState] = [node.appliedState(), leader?.appliedState() ?? null];
   if (nodeState === null || leaderState === null) return false;
-  const hasAll = nodeState.lastApplied === leader?.view()?.lastLogIndex;
+  const hasAppliedWholeLog = nodeState.lastApplied === leader?.view()?.lastLogIndex;
   return (
-    hasAll &&
+    hasAppliedWholeLog &&
     nodeState.lastApplied === leaderState.lastApplied &&
     nodeState.stateHash === leaderState.stateHash
   );
 }
 
-class Writer {
+class LogFiller {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
-  #written = 0;
+  #writeCount = 0;
   #isMembershipChangeDone: boolean;
 
   constructor(cluster: SimCluster, plan: SimulationPlan) {
@@ -91,8 +91,8 @@ class Writer {
   write(node: SimNode, count: number, valueBytes: number, onApplied = (): void => undefined): void {
     const key = Buffer.from("snapshot check");
     for (let left = count; left > 0; left--) {
-      const name = Buffer.from(`${++this.#written} `);
-      const value = Buffer.concat([name, Buffer.alloc(valueBytes, "-")]);
+      const uniquePrefix = Buffer.from(`${++this.#writeCount} `);
+      const value = Buffer.concat([uniquePrefix, Buffer.alloc(valueBytes, "-")]);
       node.propose(encodeCommand({ kind: "put", key, value }), ({ kind }) => {
         if (kind === "applied") onApplied();
       });
@@ -105,9 +105,9 @@ class Writer {
     for (let round = 0; round < ROUNDS_MAX; round++) {
       const view = leader.view();
       if (view?.role !== "leader" || view.firstLogIndex > index + 1) return;
-      const missing = index + 1 + raft.trailingEntries - view.lastLogIndex;
-      if (missing > 0) {
-        this.write(leader, missing, 0);
+      const entriesNeeded = index + 1 + raft.trailingEntries - view.lastLogIndex;
+      if (entriesNeeded > 0) {
+        this.write(leader, entriesNeeded, 0);
       } else {
         const bytes = Math.ceil(snapshotThresholdBytes(snapshots.logBytes, leader.snapshotBytes()));
         this.write(leader, 1, Math.min(bytes, VALUE_MAX_BYTES), () =>

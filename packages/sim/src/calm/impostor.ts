@@ -23,7 +23,7 @@ import { withoutMember, withLearner } from "../clients/sim-operator.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack, ROGUE_HOST } from "../network/sim-stack.ts";
 
-const DIAL_LIMIT_US = 30_000_000;
+const WAIT_LIMIT_US = 30_000_000;
 /**
  * How long to watch whether the members wrongly send a message to the impostor, a server with
  * another cluster's data.
@@ -41,17 +41,17 @@ export async function checkImpostorRejected(cluster: SimCluster): Promise<void> 
   if (streams === null) return;
   await requireOrigin(cluster);
   const process = new SimProcess(scheduler, 1, () => undefined);
-  const callers = new Set<string>();
+  const dialerIds = new Set<string>();
   const listener = await listen({
     host: ROGUE_HOST,
     port: SIM_PORT,
     connectionsMax: SIM_CONNECTIONS_MAX,
     helloTimeoutMs: 5000,
     stack: new SimStack(streams, ROGUE_HOST, process),
-    accept: () => HELLO,
+    accept: () => IMPOSTOR_HELLO,
     onConnection: (connection) => {
       const { role, from } = connection.remoteHello;
-      callers.add(from);
+      dialerIds.add(from);
       return {
         onMessage: (message) => {
           // Clients try every address in the membership. They get no reply.
@@ -70,7 +70,7 @@ export async function checkImpostorRejected(cluster: SimCluster): Promise<void> 
   );
   const leader = cluster.leader();
   requireInvariant(
-    await cluster.runUntil(() => leader === null || callers.has(leader.id), DIAL_LIMIT_US),
+    await cluster.runUntil(() => leader === null || dialerIds.has(leader.id), WAIT_LIMIT_US),
     "Liveness",
     () => `${leader?.id ?? ""} does not dial ${ROGUE_HOST}, which was added`,
   );
@@ -78,13 +78,13 @@ export async function checkImpostorRejected(cluster: SimCluster): Promise<void> 
   await changeMembership(cluster, `${ROGUE_HOST} is not removed`, (current, configuration) =>
     allMembers(configuration).includes(ROGUE_HOST) ? withoutMember(current, ROGUE_HOST) : null,
   );
-  await cluster.runUntil(() => !isBeingNotified(cluster), DIAL_LIMIT_US);
+  await cluster.runUntil(() => !isImpostorStillAPeer(cluster), WAIT_LIMIT_US);
   await listener.close();
   cluster.coverage.add("historiesKeptApart");
 }
 
 /** Whether a leader is still trying to notify the impostor of its removal. */
-function isBeingNotified(cluster: SimCluster): boolean {
+function isImpostorStillAPeer(cluster: SimCluster): boolean {
   return cluster.nodes.some(
     (node) => node.view()?.peers.some(({ id }) => id === ROGUE_HOST) === true,
   );
@@ -97,7 +97,7 @@ function isBeingNotified(cluster: SimCluster): boolean {
 async function requireOrigin(cluster: SimCluster): Promise<void> {
   const hasOrigin = (): boolean => (cluster.leader()?.view()?.origin ?? null) !== null;
   requireInvariant(
-    await cluster.runUntil(hasOrigin, DIAL_LIMIT_US),
+    await cluster.runUntil(hasOrigin, WAIT_LIMIT_US),
     "Liveness",
     () => "the lineage of a calm cluster gets no origin",
   );
@@ -111,7 +111,7 @@ function admissionViolation(
   return new InvariantViolation("Admission", text);
 }
 
-const HELLO: Hello = {
+const IMPOSTOR_HELLO: Hello = {
   type: "Hello",
   protocolVersion: PROTOCOL_VERSION,
   clusterId: SIM_CLUSTER_ID,

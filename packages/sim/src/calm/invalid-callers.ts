@@ -25,15 +25,15 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import { SIM_CLUSTER_ID, SIM_PORT, simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimIdentity } from "../disk/sim-identity.ts";
-import { FULL_RETRY_MS } from "../disk/sim-storage.ts";
+import { DISK_FULL_RETRY_MS } from "../disk/sim-storage.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack, ROGUE_HOST } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
-const PROBES_LIMIT_US = 60_000_000;
+const PROBES_TIMEOUT_US = 60_000_000;
 /** Time for a node to retry a write that found the disk full, and to catch up afterwards. */
-const DISK_CATCH_UP_US = (FULL_RETRY_MS + 100) * 1000;
+const DISK_CATCH_UP_US = (DISK_FULL_RETRY_MS + 100) * 1000;
 
 type RefusalCode = HelloRefused["code"];
 
@@ -41,7 +41,7 @@ type RefusalCode = HelloRefused["code"];
 interface InvalidCaller {
   readonly description: string;
   readonly hello: Hello;
-  readonly code: RefusalCode;
+  readonly expectedCode: RefusalCode;
 }
 
 /** The state of the node under test, from which the invalid hellos are built. */
@@ -81,7 +81,7 @@ export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
     );
   }
   requireInvariant(
-    await cluster.runUntil(() => pendingMembers.size === 0, PROBES_LIMIT_US),
+    await cluster.runUntil(() => pendingMembers.size === 0, PROBES_TIMEOUT_US),
     "Admission",
     () => `strangers got no reply from ${[...pendingMembers].join(", ")}`,
   );
@@ -103,26 +103,26 @@ class AdmissionProber {
   }
 
   async probe(node: SimNode, isLeader: boolean): Promise<void> {
-    const target = inspect(node, this.#cluster);
+    const target = probeTargetOf(node, this.#cluster);
     if (target === null) return;
     const { id } = target;
     for (const caller of createInvalidCallers(target)) await this.#sendHello(id, caller);
-    const tooLong = Buffer.alloc(4);
-    tooLong.writeUInt32BE(HELLO_BODY_MAX_BYTES + 1);
-    await this.#sendBytes(id, "announces a hello that is too long", tooLong);
+    const oversizedLengthPrefix = Buffer.alloc(4);
+    oversizedLengthPrefix.writeUInt32BE(HELLO_BODY_MAX_BYTES + 1);
+    await this.#sendBytes(id, "announces a hello that is too long", oversizedLengthPrefix);
     await this.#sendBytes(id, "begins with a ping", encodeFrame({ type: "Ping", nonce: 1 }));
     if (!isLeader) return;
     await this.#putOversizedValue(id);
     await this.#putOnFullDisk(node);
   }
 
-  async #sendHello(id: NodeId, { description, hello, code }: InvalidCaller): Promise<void> {
+  async #sendHello(id: NodeId, { description, hello, expectedCode }: InvalidCaller): Promise<void> {
     const answer = await this.#dial(id, hello).then(() => "let in", refusalCode);
-    this.#checkReply(id, description, answer, code);
+    this.#checkReply(id, description, answer, expectedCode);
   }
 
   /** Sends bytes that are not a hello. */
-  async #sendBytes(id: NodeId, what: string, bytes: Uint8Array): Promise<void> {
+  async #sendBytes(id: NodeId, callerDescription: string, bytes: Uint8Array): Promise<void> {
     const address = { host: id, port: SIM_PORT };
     const stream = this.#streams.connect(ROGUE_HOST, this.#process, address);
     const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
@@ -135,7 +135,7 @@ class AdmissionProber {
     });
     stream.once("close", () => resolve("no answer"));
     stream.write(bytes);
-    this.#checkReply(id, what, await promise, "helloExpected");
+    this.#checkReply(id, callerDescription, await promise, "helloExpected");
     stream.destroy();
   }
 
@@ -184,13 +184,13 @@ class AdmissionProber {
     }).connected;
   }
 
-  #checkReply(id: NodeId, what: string, answer: string, expected: string): void {
+  #checkReply(id: NodeId, callerDescription: string, answer: string, expected: string): void {
     this.#cluster.trace.record("stranger", id, answer);
     this.#cluster.coverage.add("strangersRefused");
     requireInvariant(
       answer === expected,
       "Admission",
-      () => `${id} gave a stranger that ${what}: ${answer}; expected ${expected}`,
+      () => `${id} gave a stranger that ${callerDescription}: ${answer}; expected ${expected}`,
     );
   }
 }
@@ -200,7 +200,7 @@ function refusalCode(error: unknown): string {
   return error.refusal?.code ?? error.kind;
 }
 
-function inspect(node: SimNode, cluster: SimCluster): ProbeTarget | null {
+function probeTargetOf(node: SimNode, cluster: SimCluster): ProbeTarget | null {
   const view = node.view();
   if (view === null) return null;
   const { configuration } = view;
@@ -223,25 +223,29 @@ function createInvalidCallers({ id, view, peers, retired }: ProbeTarget): readon
   const unknownBoot = { incarnation: "nobodys", bootNumber: 1, bootId: "nobodys-1" };
   const nonMember = peerHello("nobody", id, unknownBoot, view);
   const callers: InvalidCaller[] = [
-    { description: "is not a member", hello: nonMember, code: "notMember" },
+    { description: "is not a member", hello: nonMember, expectedCode: "notMember" },
     {
       description: "speaks another version",
       hello: { ...nonMember, protocolVersion: PROTOCOL_VERSION + 1 },
-      code: "protocolVersion",
+      expectedCode: "protocolVersion",
     },
     {
       description: "has the node's own name",
       hello: { ...nonMember, from: id },
-      code: "wrongNode",
+      expectedCode: "wrongNode",
     },
-    { description: "uses another cluster", hello: clientHello("another"), code: "wrongCluster" },
+    {
+      description: "uses another cluster",
+      hello: clientHello("another"),
+      expectedCode: "wrongCluster",
+    },
   ];
   for (const [from, boot] of retired) {
     const hello = peerHello(from, id, boot, view);
-    callers.push({ description: `was removed as ${from}`, hello, code: "retired" });
+    callers.push({ description: `was removed as ${from}`, hello, expectedCode: "retired" });
   }
-  const [known] = peers;
-  if (known !== undefined) callers.push(...createImpersonators(known, id, view));
+  const [admittedPeer] = peers;
+  if (admittedPeer !== undefined) callers.push(...createImpersonators(admittedPeer, id, view));
   return callers;
 }
 
@@ -257,38 +261,50 @@ function createImpersonators(
   const hello = peerHello(from, id, boot, view);
   const { origin: _, ...withoutOrigin } = hello;
   const { bootNumber } = boot;
-  const older = { ...hello, bootId: "older", bootNumber: bootNumber - 1 };
-  const next = { ...hello, bootId: "next", bootNumber: bootNumber + 1 };
+  const olderBootHello = { ...hello, bootId: "older", bootNumber: bootNumber - 1 };
+  const nextBootHello = { ...hello, bootId: "next", bootNumber: bootNumber + 1 };
   return [
     {
       description: "is of another cluster",
       hello: { ...hello, clusterId: "another" },
-      code: "wrongCluster",
+      expectedCode: "wrongCluster",
     },
     {
       description: "has the data of another lineage",
-      hello: { ...next, origin: "another" },
-      code: "otherHistory",
+      hello: { ...nextBootHello, origin: "another" },
+      expectedCode: "otherHistory",
     },
     {
       description: "has entries of unknown origin",
       hello: { ...withoutOrigin, incarnation: "apart" },
-      code: "otherHistory",
+      expectedCode: "otherHistory",
     },
     {
       description: "does not support origins",
       hello: { ...withoutOrigin, capabilities: [] },
-      code: "protocolVersion",
+      expectedCode: "protocolVersion",
     },
-    { description: "dialled another node", hello: { ...hello, to: from }, code: "wrongNode" },
+    {
+      description: "dialled another node",
+      hello: { ...hello, to: from },
+      expectedCode: "wrongNode",
+    },
     {
       description: "lost its data",
-      hello: { ...next, incarnation: "new" },
-      code: "wrongIncarnation",
+      hello: { ...nextBootHello, incarnation: "new" },
+      expectedCode: "wrongIncarnation",
     },
-    { description: "has no data", hello: { ...next, incarnation: null }, code: "wrongIncarnation" },
-    { description: "is an older copy", hello: older, code: "wrongIncarnation" },
-    { description: "is a copy", hello: { ...hello, bootId: "copy" }, code: "wrongIncarnation" },
+    {
+      description: "has no data",
+      hello: { ...nextBootHello, incarnation: null },
+      expectedCode: "wrongIncarnation",
+    },
+    { description: "is an older copy", hello: olderBootHello, expectedCode: "wrongIncarnation" },
+    {
+      description: "is a copy",
+      hello: { ...hello, bootId: "copy" },
+      expectedCode: "wrongIncarnation",
+    },
   ];
 }
 

@@ -9,7 +9,7 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
  * To silence a client is to pause it, or to cut it off from all nodes. This is the mean delay
  * between a write and the start of the silence.
  */
-const SILENT_AFTER_MEAN_US = 3_000;
+const SILENCE_START_DELAY_MEAN_US = 3_000;
 /**
  * The longest silence, in session TTLs. It is well above 1 because simulated clocks run at half to
  * double speed, so a session can take twice its TTL to expire.
@@ -17,8 +17,8 @@ const SILENT_AFTER_MEAN_US = 3_000;
 const SILENCE_MAX_TTLS = 4;
 
 /** How long to wait for each client to get a write acknowledged, before any client is silenced. */
-const SERVED_WITHIN_US = 2_000_000;
-const SILENT_WITHIN_US = 20_000_000;
+const FIRST_ACK_TIMEOUT_US = 2_000_000;
+const SILENCE_END_TIMEOUT_US = 20_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
 
 /** Whether the session TTL is short enough for sessions to expire during a run. */
@@ -39,7 +39,7 @@ export interface SilenceOptions {
    * Whether the run has stopped injecting faults. From then on, the pending steps that would begin
    * or end this silence are skipped.
    */
-  isOver(): boolean;
+  haveFaultsEnded(): boolean;
 }
 
 /** Silences `client`, from its next write on, for at least one session TTL. */
@@ -47,15 +47,15 @@ export function silenceClient(client: SimLibraryClient, silence: SilenceOptions)
   const { cluster, plan, random } = silence;
   const later = (afterUs: number, action: () => void): void => {
     cluster.scheduler.schedule(1 + afterUs, () => {
-      if (!silence.isOver()) action();
+      if (!silence.haveFaultsEnded()) action();
     });
   };
   client.atNextWrite(() => {
-    later(random.exponential(SILENT_AFTER_MEAN_US), () => {
-      const end = silence.begin();
+    later(random.exponential(SILENCE_START_DELAY_MEAN_US), () => {
+      const endSilence = silence.begin();
       const ttlUs = plan.sessionTtlMs * 1000;
       later(random.between(ttlUs, SILENCE_MAX_TTLS * ttlUs), () => {
-        end();
+        endSilence();
         silence.onEnded();
       });
     });
@@ -86,22 +86,22 @@ export async function checkSessionExpiry(
       plan,
       random,
       begin: () =>
-        random.chance(0.5) ? client.pause() : client.cut(streams, cluster.nodes, "both"),
+        random.chance(0.5) ? client.pause() : client.blockTraffic(streams, cluster.nodes, "both"),
       onEnded: () => silent.delete(client),
-      isOver: () => false,
+      haveFaultsEnded: () => false,
     });
   }
-  await cluster.runUntil(() => silent.size === 0, SILENT_WITHIN_US);
+  await cluster.runUntil(() => silent.size === 0, SILENCE_END_TIMEOUT_US);
   const resumedUs = cluster.scheduler.nowUs;
-  const waiting = (): SimLibraryClient[] =>
+  const unservedClients = (): SimLibraryClient[] =>
     servedClients.filter((client) => client.lastAcknowledgedSentUs <= resumedUs);
-  const areServed = await cluster.runUntil(() => waiting().length === 0, LIVENESS_LIMIT_US);
-  const after = leader?.view() ?? null;
+  const areServed = await cluster.runUntil(() => unservedClients().length === 0, LIVENESS_LIMIT_US);
+  const leaderViewAfter = leader?.view() ?? null;
   requireInvariant(
-    areServed || after?.role !== "leader" || after.currentTerm !== term,
+    areServed || leaderViewAfter?.role !== "leader" || leaderViewAfter.currentTerm !== term,
     "Liveness",
     () => {
-      const names = waiting().map(({ name }) => name);
+      const names = unservedClients().map(({ name }) => name);
       return `${names.join(" ")}: not served again after a period of silence`;
     },
   );
@@ -115,6 +115,9 @@ async function findServedClients(
   const sinceUs = cluster.scheduler.nowUs;
   const withSessions = clients.filter(({ hasSessions }) => hasSessions);
   const isServed = (client: SimLibraryClient): boolean => client.lastAcknowledgedSentUs > sinceUs;
-  await cluster.runUntil(() => withSessions.every((client) => isServed(client)), SERVED_WITHIN_US);
+  await cluster.runUntil(
+    () => withSessions.every((client) => isServed(client)),
+    FIRST_ACK_TIMEOUT_US,
+  );
   return withSessions.filter((client) => isServed(client));
 }

@@ -1,6 +1,6 @@
 import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
-import type { SimulationPlan, ThinLinks } from "../campaign/simulation-plan.ts";
+import type { SimulationPlan, BandwidthLimits } from "../campaign/simulation-plan.ts";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
@@ -10,16 +10,16 @@ import { simAddress } from "../network/sim-fabric.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
-const CLIENT = "bulk";
+const CLIENT_HOST = "bulk";
 const VALUE_SIZES = [[1_000_000], [300_000, 300_000, 300_000], [1_000_000, 100_000, 1_000_000]];
 const COMPACTION_ROUNDS_MAX = 12;
-const STEP_LIMIT_US = 120_000_000;
+const BULK_TRANSFER_LIMIT_US = 120_000_000;
 const LEADER_TRANSFER_LIMIT_US = 10_000_000;
 /**
  * The longest link delay that counts as a local network. With a longer delay, TCP needs more than
  * an election timeout to recover from a lost packet.
  */
-const LOCAL_DELAY_US = 1_000;
+const LAN_DELAY_MAX_US = 1_000;
 /**
  * Time limit for a linearizable read. It allows for two heartbeat round trips with little queueing:
  * a read must not wait for bulk data.
@@ -44,7 +44,7 @@ export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: Se
   if (plan.thinLinks === null || streams === null) return;
   const { shape, ...limit } = plan.thinLinks;
   const ids = shape === "oneNode" ? [random.pick(nodes).id] : nodes.map(({ id }) => id);
-  for (const host of shape === "client" ? [CLIENT] : ids) {
+  for (const host of shape === "client" ? [CLIENT_HOST] : ids) {
     streams.links.limit(host, {
       ...(shape === "downlinks" ? {} : { up: limit }),
       ...(shape === "uplinks" ? {} : { down: limit }),
@@ -60,7 +60,7 @@ export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: Se
  */
 export async function checkThinLinks(
   cluster: SimCluster,
-  { shape, delayUs }: ThinLinks,
+  { shape, delayUs }: BandwidthLimits,
   random: SeededRandom,
 ): Promise<void> {
   await cluster.runUntil(() => false, SETTLE_US);
@@ -71,17 +71,17 @@ export async function checkThinLinks(
   const transfers = new BulkTransferChecker(cluster, streams, leader);
   const client = createClient(cluster, streams, leader, random);
   const values = random.pick(VALUE_SIZES).map((size, at) => Buffer.alloc(size, `${at}`));
-  const bytes = values.reduce((sum, { length }) => sum + length, 0);
+  const totalValueBytes = values.reduce((sum, { length }) => sum + length, 0);
   const putAll = (): Promise<unknown> =>
     Promise.all(values.map((value, at) => client.put(`large/${at}`, value)));
-  const putPayload = { client: bytes, leader: bytes * followers.length };
+  const putPayload = { client: totalValueBytes, leader: totalValueBytes * followers.length };
 
   const downFollower = followers.length < 2 ? null : random.pick(followers);
   const lastIndexAtCrash = downFollower?.view()?.lastLogIndex ?? 0;
   if (downFollower !== null) cluster.crash(downFollower);
-  if (shape === "all" && delayUs > LOCAL_DELAY_US) transfers.stallOnce();
+  if (shape === "all" && delayUs > LAN_DELAY_MAX_US) transfers.stallLeaderOnce();
   await transfers.check("puts", putPayload, putAll);
-  await transfers.check("gets", { client: 0, leader: bytes }, () =>
+  await transfers.check("gets", { client: 0, leader: totalValueBytes }, () =>
     Promise.all(values.map((_, at) => client.get(`large/${at}`))),
   );
   if (downFollower !== null) {
@@ -98,7 +98,7 @@ export async function checkThinLinks(
       Promise.resolve(),
     );
   }
-  const watchPayload = { ...putPayload, leader: putPayload.leader + bytes };
+  const watchPayload = { ...putPayload, leader: putPayload.leader + totalValueBytes };
   await transfers.check("watched puts", watchPayload, async () => {
     const { revision } = await client.put("small", "");
     const stopReading = keepReading(cluster, leader);
@@ -177,7 +177,7 @@ class BulkTransferChecker {
   /**
    * Drops the leader's packets for a while during the next replication, like a congested router.
    */
-  stallOnce(): void {
+  stallLeaderOnce(): void {
     const cluster = this.#cluster;
     const leader = this.#leader;
     const { links } = this.#streams;
@@ -194,50 +194,51 @@ class BulkTransferChecker {
   }
 
   /**
-   * Runs until `act` is done and all running members have caught up. `payload` is the number of
-   * bytes that each sender has to send.
+   * Runs until `runTransfer` is done and all running members have caught up. `payload` is the
+   * number of bytes that each sender has to send.
    */
   async check(
-    what: string,
+    stepName: string,
     payload: { readonly client: number; readonly leader: number },
-    act: () => Promise<unknown>,
+    runTransfer: () => Promise<unknown>,
   ): Promise<void> {
     const { scheduler, trace, promises } = this.#cluster;
     const { links } = this.#streams;
     const senders = [
-      { host: CLIENT, bytes: payload.client },
+      { host: CLIENT_HOST, bytes: payload.client },
       { host: this.#leader.id, bytes: payload.leader },
     ].map(({ host, bytes }) => ({ host, bytes, before: links.sentBytes(host) }));
     const startUs = scheduler.nowUs;
-    trace.record("bulk", CLIENT, what);
+    trace.record("bulk", CLIENT_HOST, stepName);
     let isDone = false;
-    act().then(
+    runTransfer().then(
       () => (isDone = true),
       (error: unknown) => promises.fail(error),
     );
-    const isOver = (): boolean => {
-      this.#requireLeader(what);
+    const isDoneAndReplicated = (): boolean => {
+      this.#requireSameLeader(stepName);
       return isDone && this.#haveCaughtUp();
     };
-    const isInTime = await this.#cluster.runUntil(isOver, STEP_LIMIT_US);
-    requireInvariant(isInTime, "Liveness", () => `${what}: not done over thin links`);
+    const isInTime = await this.#cluster.runUntil(isDoneAndReplicated, BULK_TRANSFER_LIMIT_US);
+    requireInvariant(isInTime, "Liveness", () => `${stepName}: not done over thin links`);
     const backgroundBytes = (BACKGROUND_BYTES_PER_SECOND * (scheduler.nowUs - startUs)) / 1e6;
     for (const { host, bytes, before } of senders) {
       const sent = links.sentBytes(host) - before;
       requireInvariant(
         sent <= OVERHEAD_FACTOR * bytes + backgroundBytes + BACKGROUND_BYTES_PER_SECOND,
         "Sent Once",
-        () => `${what}: ${host} sent ${sent} bytes for a payload of ${bytes}`,
+        () => `${stepName}: ${host} sent ${sent} bytes for a payload of ${bytes}`,
       );
     }
   }
 
-  #requireLeader(what: string): void {
+  #requireSameLeader(stepName: string): void {
     const view = this.#leader.view();
     requireInvariant(
       view?.role === "leader" && view.currentTerm === this.#term,
       "No Disruption",
-      () => `${what}: ${this.#leader.id} lost its leadership of term ${this.#term} on thin links`,
+      () =>
+        `${stepName}: ${this.#leader.id} lost its leadership of term ${this.#term} on thin links`,
     );
   }
 
@@ -264,11 +265,15 @@ function createClient(
 ): QuorateClient {
   const process = new SimProcess(cluster.scheduler, 1, () => undefined);
   return new QuorateClient(
-    { endpoints: [simAddress(leader.id)], timeoutMs: STEP_LIMIT_US / 1000, clientName: CLIENT },
     {
-      stack: new SimStack(streams, CLIENT, process),
+      endpoints: [simAddress(leader.id)],
+      timeoutMs: BULK_TRANSFER_LIMIT_US / 1000,
+      clientName: CLIENT_HOST,
+    },
+    {
+      stack: new SimStack(streams, CLIENT_HOST, process),
       random: () => random.below(2 ** 32) / 2 ** 32,
-      newBootId: () => CLIENT,
+      newBootId: () => CLIENT_HOST,
     },
   );
 }

@@ -8,7 +8,7 @@ import {
   RARE_MARKS,
 } from "@quorate/node/internal/model/checkers/coverage";
 import type { PlanOverrides } from "./plan-overrides.ts";
-import { overrideArguments } from "./plan-overrides.ts";
+import { overridesToArguments } from "./plan-overrides.ts";
 import type { SimulationFailure, SimulationResult } from "./simulation.ts";
 import { simulate } from "./simulation.ts";
 
@@ -30,8 +30,8 @@ export type FailedSeed = SimulationFailure & { readonly seed: number };
 export class Campaign {
   readonly coverage: Coverage = new Coverage();
   readonly #failures: FailedSeed[] = [];
-  #seeds = 0;
-  #events = 0;
+  #seedCount = 0;
+  #eventCount = 0;
   #simulatedMs = 0;
 
   /** Runs one seed and adds its result. */
@@ -43,19 +43,19 @@ export class Campaign {
 
   /** Adds the result of a seed that ran elsewhere. */
   add({ seed, eventCount, simulatedMs, coverage, failure }: SeedOutcome): void {
-    this.#seeds++;
-    this.#events += eventCount;
+    this.#seedCount++;
+    this.#eventCount += eventCount;
     this.#simulatedMs += simulatedMs;
     this.coverage.addCounts(coverage);
     if (failure !== null) this.#failures.push({ seed, ...failure });
   }
 
   get seedCount(): number {
-    return this.#seeds;
+    return this.#seedCount;
   }
 
   get eventCount(): number {
-    return this.#events;
+    return this.#eventCount;
   }
 
   get simulatedMs(): number {
@@ -82,16 +82,16 @@ export class Campaign {
    * test what it should.
    */
   vacuousMarks(): CoverageMark[] {
-    if (this.#seeds < EFFECTIVE_SEEDS_MIN) return [];
-    return this.coverage.missing(this.marks).filter((mark) => this.#isExpected(mark));
+    if (this.#seedCount < EFFECTIVE_SEEDS_MIN) return [];
+    return this.coverage.missing(this.marks).filter((mark) => this.#hadEnoughOpportunities(mark));
   }
 
   /** Whether the mark had enough opportunities to occur. */
-  #isExpected(mark: CoverageMark): boolean {
+  #hadEnoughOpportunities(mark: CoverageMark): boolean {
     const threshold = RARE_MARKS[mark];
     if (threshold === undefined) return true;
     const { of, atLeast } = threshold;
-    return (of === "seeds" ? this.#seeds : this.coverage.count(of)) >= atLeast;
+    return (of === "seeds" ? this.#seedCount : this.coverage.count(of)) >= atLeast;
   }
 }
 
@@ -107,7 +107,7 @@ export interface FailureOrigin {
 /** The command that replays a seed. */
 export function replayCommand(seed: number, context: FailureOrigin = {}): string {
   const { overrides = {}, more = [] } = context;
-  const args = ["--seed", String(seed), ...overrideArguments(overrides), ...more];
+  const args = ["--seed", String(seed), ...overridesToArguments(overrides), ...more];
   return `npm run simulate -- ${args.join(" ")}`;
 }
 

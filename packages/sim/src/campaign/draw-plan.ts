@@ -4,9 +4,9 @@ import {
   SESSION_TTL_DEFAULT_MS,
   SESSION_TTL_MIN_MS,
 } from "@quorate/node/internal/kv/commands/kv-command";
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import { HEALTHY_DISK } from "../disk/sim-storage.ts";
-import { CALM_NETWORK } from "../network/sim-network.ts";
+import { HEALTHY_NETWORK } from "../network/sim-network.ts";
 import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
 import type { NetworkFaults } from "../network/sim-network.ts";
@@ -25,18 +25,20 @@ class FaultPicker {
   /** The faults that are enabled. */
   readonly faults: ReadonlySet<Fault>;
   /** The randomly chosen faults, including those that the caller omits. */
-  readonly #drawn: ReadonlySet<Fault>;
+  readonly #chosenBeforeOmissions: ReadonlySet<Fault>;
   readonly #random: SeededRandom;
 
-  constructor(random: SeededRandom, kinds: readonly Fault[], without: readonly Fault[]) {
+  constructor(random: SeededRandom, kinds: readonly Fault[], omittedFaults: readonly Fault[]) {
     this.#random = random;
-    this.#drawn = new Set(kinds.filter(() => random.chance(0.5)));
-    this.faults = new Set([...this.#drawn].filter((fault) => !without.includes(fault)));
+    this.#chosenBeforeOmissions = new Set(kinds.filter(() => random.chance(0.5)));
+    this.faults = new Set(
+      [...this.#chosenBeforeOmissions].filter((fault) => !omittedFaults.includes(fault)),
+    );
   }
 
   /** One of `choices` if `fault` is enabled, otherwise `fallback`. */
   pick<Value>(fault: Fault, choices: readonly Value[], fallback: Value): Value {
-    const value = this.#drawn.has(fault) ? this.#random.pick(choices) : fallback;
+    const value = this.#chosenBeforeOmissions.has(fault) ? this.#random.pick(choices) : fallback;
     return this.faults.has(fault) ? value : fallback;
   }
 }
@@ -48,7 +50,7 @@ const SHORT_SESSIONS_SHARE = 2 / 3;
 const SNAPSHOT_CONFLICT_SHARE = 1 / 4;
 
 /** Share of plans that use the store features added after Quorate 0.1. */
-const STORE_SHARE = 2 / 3;
+const STORE_FEATURES_SHARE = 2 / 3;
 
 /**
  * Share of plans that simulate the network as byte streams instead of whole messages. They take
@@ -60,42 +62,45 @@ const STREAMS_SHARE = 1 / 12;
  * Share of the remaining plans that transfer megabytes over thin links, meaning links with low
  * bandwidth.
  */
-const THIN_SHARE = 1 / 100;
+const LOW_BANDWIDTH_SHARE = 1 / 100;
 
 /** Share of plans that draw from {@link ELECTION_FAULTS}. */
 const ELECTION_FAULTS_SHARE = 1 / 5;
 
-function drawElectionFaults(random: SeededRandom, without: readonly Fault[]): Iterable<Fault> {
+function drawElectionFaults(
+  random: SeededRandom,
+  omittedFaults: readonly Fault[],
+): Iterable<Fault> {
   if (!random.chance(ELECTION_FAULTS_SHARE)) return [];
-  return new FaultPicker(random, ELECTION_FAULTS, without).faults;
+  return new FaultPicker(random, ELECTION_FAULTS, omittedFaults).faults;
 }
 
-function drawFabric(random: SeededRandom): Fabric {
+function drawNetworkModel(random: SeededRandom): Fabric {
   if (random.chance(STREAMS_SHARE)) return "streams";
-  return random.chance(THIN_SHARE) ? "thin" : "messages";
+  return random.chance(LOW_BANDWIDTH_SHARE) ? "thin" : "messages";
 }
 
 /**
- * Generates a random plan. Omitting the faults in `without` changes nothing else in it. The network
- * model is random unless given.
+ * Generates a random plan. Omitting the faults in `omittedFaults` changes nothing else in it. The
+ * network model is random unless given.
  */
 export function drawPlan(
   random: SeededRandom,
-  without: readonly Fault[] = [],
-  fabric: Fabric = drawFabric(random.fork("fabric")),
+  omittedFaults: readonly Fault[] = [],
+  networkModel: Fabric = drawNetworkModel(random.fork("fabric")),
 ): SimulationPlan {
-  if (fabric === "thin") {
-    const plan = drawPlan(random, [...without, ...NOT_ON_THIN_LINKS], "streams");
+  if (networkModel === "thin") {
+    const plan = drawPlan(random, [...omittedFaults, ...NOT_ON_THIN_LINKS], "streams");
     return withThinLinks(plan, random.fork("thin links"));
   }
-  const picker = new FaultPicker(random, COMMON_FAULTS, without);
+  const picker = new FaultPicker(random, COMMON_FAULTS, omittedFaults);
   const streamRandom = random.fork("streams");
-  const streamPicker = new FaultPicker(streamRandom, STREAM_FAULTS, without);
-  const usesStreams = fabric === "streams";
+  const streamPicker = new FaultPicker(streamRandom, STREAM_FAULTS, omittedFaults);
+  const usesStreams = networkModel === "streams";
   const faults = new Set([
     ...picker.faults,
     ...(usesStreams ? streamPicker.faults : []),
-    ...drawElectionFaults(random.fork("elections"), without),
+    ...drawElectionFaults(random.fork("elections"), omittedFaults),
   ]);
   const heartbeatTicks = random.between(1, 3);
   return {
@@ -152,17 +157,20 @@ export function drawPlan(
  * runs always use it: they run real daemon components, which turn the store on themselves.
  */
 function drawStore(random: SeededRandom, usesStreams: boolean): StoreSettings | null {
-  if (!random.chance(STORE_SHARE) && !usesStreams) return null;
+  if (!random.chance(STORE_FEATURES_SHARE) && !usesStreams) return null;
   // Most plans retain so little history that leaders compact the store automatically.
-  const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
+  const historyBytes = random.pick([200, 2000, DEFAULT_STORE_LIMITS.historyBytes]);
   const retention = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
-  const store = { limits: { ...STORE_LIMITS, ...retention }, userCount: random.between(1, 2) };
+  const store = {
+    limits: { ...DEFAULT_STORE_LIMITS, ...retention },
+    userCount: random.between(1, 2),
+  };
   return random.fork("etcd").chance(0.25) ? { ...store, etcdNodeId: "n1" } : store;
 }
 
 function drawNetwork(random: SeededRandom, picker: FaultPicker): NetworkFaults {
   return {
-    ...CALM_NETWORK,
+    ...HEALTHY_NETWORK,
     dropChance: picker.pick("drop", [0.01, 0.05, 0.2], 0),
     duplicateChance: picker.pick("duplicate", [0.01, 0.1, 0.5], 0),
     reorderChance: picker.pick("reorder", [0.1, 0.5, 1], 0),

@@ -3,7 +3,7 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 
-const DOWN_MEAN_US = 250_000;
+const DOWNTIME_MEAN_US = 250_000;
 const PAUSE_MEAN_US = 250_000;
 /**
  * The mean length of a short pause, such as one for garbage collection. It is about as long as a
@@ -12,7 +12,7 @@ const PAUSE_MEAN_US = 250_000;
 const SHORT_PAUSE_MEAN_US = 50_000;
 const PARTITION_MEAN_US = 600_000;
 /** Usually longer than any election timeout. */
-const DISK_TROUBLE_MEAN_US = 700_000;
+const DISK_FAULT_MEAN_US = 700_000;
 const LONG_PAUSE_MIN_US = 100_000;
 const LONG_PAUSE_MAX_US = 60_000_000;
 const HOUR_MS = 3_600_000;
@@ -22,9 +22,9 @@ export class FaultInjector {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  readonly #actions: readonly (() => void)[];
+  readonly #processAndNetworkFaults: readonly (() => void)[];
   /** Disk and clock faults have their own schedule, so they do not make the others rarer. */
-  readonly #machineActions: readonly (() => void)[];
+  readonly #diskAndClockFaults: readonly (() => void)[];
   #isActive = true;
 
   constructor(cluster: SimCluster, plan: SimulationPlan, random: SeededRandom) {
@@ -32,15 +32,15 @@ export class FaultInjector {
     this.#plan = plan;
     this.#random = random;
     const actions: readonly (readonly [Fault, () => void])[] = [
-      ["crash", () => this.#crash(this.#anyNode())],
-      ["crashLeader", () => this.#crash(cluster.leader())],
+      ["crash", () => this.#crashAndRestartLater(this.#anyNode())],
+      ["crashLeader", () => this.#crashAndRestartLater(cluster.leader())],
       ["powerCut", () => this.#cutPower()],
       ["pause", () => this.#pause(this.#anyNode())],
       ["partition", () => this.#partition(this.#someNodes(), "partitions")],
       ["oneWayPartition", () => this.#partition(this.#someNodes(), "oneWayPartitions")],
-      ["bridge", () => this.#bridge()],
+      ["bridge", () => this.#partitionWithBridgeNode()],
       ["isolateLeader", () => this.#isolateLeader()],
-      ["transfer", () => this.#transfer()],
+      ["transfer", () => this.#transferLeadership()],
       ["earlyTimeout", () => this.#someNodes().forEach((node) => node.forceTimeout())],
     ];
     const machineActions: readonly (readonly [Fault, () => void])[] = [
@@ -55,14 +55,14 @@ export class FaultInjector {
     ];
     const enabledActions = (candidates: typeof actions): readonly (() => void)[] =>
       candidates.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
-    this.#actions = enabledActions(actions);
-    this.#machineActions = enabledActions(machineActions);
+    this.#processAndNetworkFaults = enabledActions(actions);
+    this.#diskAndClockFaults = enabledActions(machineActions);
   }
 
   start(): void {
     const { faultGapMeanUs } = this.#plan;
-    this.#scheduleNext(this.#actions, faultGapMeanUs);
-    this.#scheduleNext(this.#machineActions, 2 * faultGapMeanUs);
+    this.#scheduleNext(this.#processAndNetworkFaults, faultGapMeanUs);
+    this.#scheduleNext(this.#diskAndClockFaults, 2 * faultGapMeanUs);
   }
 
   /** Stops injecting. Existing faults remain until {@link SimCluster.endFaults}. */
@@ -84,15 +84,15 @@ export class FaultInjector {
     });
   }
 
-  #crash(node: SimNode | null): void {
+  #crashAndRestartLater(node: SimNode | null): void {
     if (node === null) return;
     this.#cluster.crash(node);
-    this.#afterRandomDelay(DOWN_MEAN_US, () => this.#cluster.start(node));
+    this.#afterRandomDelay(DOWNTIME_MEAN_US, () => this.#cluster.start(node));
   }
 
   /** Crashes all nodes at once. */
   #cutPower(): void {
-    for (const node of this.#cluster.nodes) this.#crash(node);
+    for (const node of this.#cluster.nodes) this.#crashAndRestartLater(node);
   }
 
   #pause(node: SimNode): void {
@@ -107,17 +107,21 @@ export class FaultInjector {
   /** Cuts `side` off from all other nodes: in both directions, or only outbound. */
   #partition(side: readonly SimNode[], kind: "partitions" | "oneWayPartitions"): void {
     const rest = this.#cluster.nodes.filter((node) => !side.includes(node));
-    this.#cut(side, rest, kind);
+    this.#cutLinksTemporarily(side, rest, kind);
   }
 
   /**
    * Splits the cluster into two halves that cannot reach each other, plus one node that both can
    * reach.
    */
-  #bridge(): void {
+  #partitionWithBridgeNode(): void {
     const [, ...partitionedNodes] = this.#random.shuffle(this.#cluster.nodes);
     const half = Math.floor(partitionedNodes.length / 2);
-    this.#cut(partitionedNodes.slice(0, half), partitionedNodes.slice(half), "bridges");
+    this.#cutLinksTemporarily(
+      partitionedNodes.slice(0, half),
+      partitionedNodes.slice(half),
+      "bridges",
+    );
   }
 
   /**
@@ -131,20 +135,20 @@ export class FaultInjector {
     this.#partition([leader], this.#random.chance(0.3) ? "oneWayPartitions" : "partitions");
   }
 
-  #cut(
+  #cutLinksTemporarily(
     left: readonly SimNode[],
     right: readonly SimNode[],
     kind: "partitions" | "oneWayPartitions" | "bridges",
   ): void {
     if (left.length === 0 || right.length === 0) return;
     const cluster = this.#cluster;
-    const name = `${names(left)} from ${names(right)}`;
-    cluster.trace.record(kind === "oneWayPartitions" ? "cut one way" : "cut", null, name);
+    const traceLabel = `${formatNodeIds(left)} from ${formatNodeIds(right)}`;
+    cluster.trace.record(kind === "oneWayPartitions" ? "cut one way" : "cut", null, traceLabel);
     cluster.coverage.add(kind);
     cluster.block(left, right);
     if (kind !== "oneWayPartitions") cluster.block(right, left);
     this.#afterRandomDelay(PARTITION_MEAN_US, () => {
-      cluster.trace.record("join", null, name);
+      cluster.trace.record("join", null, traceLabel);
       cluster.unblock(left, right);
       if (kind !== "oneWayPartitions") cluster.unblock(right, left);
     });
@@ -159,7 +163,7 @@ export class FaultInjector {
       this.#cluster.coverage.add("disksFull");
       disk.trouble.isFull = true;
     }
-    this.#afterRandomDelay(DISK_TROUBLE_MEAN_US, () => {
+    this.#afterRandomDelay(DISK_FAULT_MEAN_US, () => {
       for (const { id, disk } of filled) {
         this.#cluster.trace.record("full", id, 0);
         disk.trouble.isFull = false;
@@ -169,7 +173,7 @@ export class FaultInjector {
 
   #stallDisk({ id, disk }: SimNode): void {
     const { nowUs } = this.#cluster.scheduler;
-    const durationUs = this.#random.exponential(DISK_TROUBLE_MEAN_US * this.#random.pick([1, 8]));
+    const durationUs = this.#random.exponential(DISK_FAULT_MEAN_US * this.#random.pick([1, 8]));
     this.#cluster.trace.record("disk stall", id, durationUs);
     this.#cluster.coverage.add("disksStalled");
     disk.trouble.stalledUntilUs = Math.max(disk.trouble.stalledUntilUs, nowUs + durationUs);
@@ -184,7 +188,7 @@ export class FaultInjector {
     this.#cluster.trace.record("read-only", id, 1);
     this.#cluster.coverage.add("readOnlyDisks");
     disk.trouble.isReadOnly = true;
-    this.#afterRandomDelay(DISK_TROUBLE_MEAN_US, () => {
+    this.#afterRandomDelay(DISK_FAULT_MEAN_US, () => {
       this.#cluster.trace.record("read-only", id, 0);
       disk.trouble.isReadOnly = false;
     });
@@ -216,8 +220,9 @@ export class FaultInjector {
     if (!node.isRunning || node.isPaused) return;
     this.#cluster.coverage.add("longPauses");
     node.pause();
-    const share = this.#random.below(1000) / 1000;
-    const durationUs = LONG_PAUSE_MIN_US * (LONG_PAUSE_MAX_US / LONG_PAUSE_MIN_US) ** share;
+    const randomFraction = this.#random.below(1000) / 1000;
+    const durationUs =
+      LONG_PAUSE_MIN_US * (LONG_PAUSE_MAX_US / LONG_PAUSE_MIN_US) ** randomFraction;
     this.#cluster.scheduler.schedule(Math.round(durationUs), () => {
       if (this.#isActive) node.resume();
     });
@@ -228,7 +233,7 @@ export class FaultInjector {
     return leader ?? this.#anyNode();
   }
 
-  #transfer(): void {
+  #transferLeadership(): void {
     const target = this.#random.chance(0.5) ? this.#anyNode().id : null;
     this.#cluster.leader()?.transferLeadership(target, (outcome) => {
       if (outcome.kind === "moved") this.#cluster.coverage.add("transfersMoved");
@@ -247,6 +252,6 @@ export class FaultInjector {
   }
 }
 
-function names(nodes: readonly SimNode[]): string {
+function formatNodeIds(nodes: readonly SimNode[]): string {
   return nodes.map((node) => node.id).join(" ");
 }

@@ -1,6 +1,6 @@
 import { configurationOf } from "@quorate/wire";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import type {
   Fabric,
   Fault,
@@ -102,7 +102,7 @@ export function omittedFaults({ without = [] }: PlanOverrides): Fault[] {
 export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): SimulationPlan {
   const { without = [], sizes = {}, storage } = overrides;
   const { nodes } = sizes;
-  const safetyMs = sizes["safety-ms"];
+  const faultPhaseMs = sizes["safety-ms"];
   const configuration =
     nodes === undefined ? plan.configuration : configurationOf({ voters: nodeNames(nodes) });
   return {
@@ -112,7 +112,7 @@ export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): Si
     sessionCount: sizes.sessions ?? plan.sessionCount,
     keyCount: sizes.keys ?? plan.keyCount,
     valueBytes: sizes["value-bytes"] ?? plan.valueBytes,
-    faultPhaseUs: safetyMs === undefined ? plan.faultPhaseUs : safetyMs * 1000,
+    faultPhaseUs: faultPhaseMs === undefined ? plan.faultPhaseUs : faultPhaseMs * 1000,
     usesSqlite: storage === undefined ? plan.usesSqlite : storage === "sqlite",
   };
 }
@@ -123,24 +123,26 @@ function overrideStoreUsers(
 ): StoreSettings | null {
   if (userCount === undefined) return store;
   if (store !== null) return { ...store, userCount };
-  return userCount === 0 ? null : { limits: STORE_LIMITS, userCount };
+  return userCount === 0 ? null : { limits: DEFAULT_STORE_LIMITS, userCount };
 }
 
 function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): SimulationPlan {
-  const has = (activity: (typeof ACTIVITIES)[number]): boolean => !without.includes(activity);
-  const logBytes = has("snapshots") ? plan.snapshots.logBytes : Number.MAX_SAFE_INTEGER;
+  const isEnabled = (activity: (typeof ACTIVITIES)[number]): boolean => !without.includes(activity);
+  const logBytes = isEnabled("snapshots") ? plan.snapshots.logBytes : Number.MAX_SAFE_INTEGER;
   const store =
-    plan.store === null || has("etcdApi") ? plan.store : { ...plan.store, etcdNodeId: undefined };
+    plan.store === null || isEnabled("etcdApi")
+      ? plan.store
+      : { ...plan.store, etcdNodeId: undefined };
   return {
     ...plan,
-    raft: { ...plan.raft, leaseReads: plan.raft.leaseReads && has("leases") },
+    raft: { ...plan.raft, leaseReads: plan.raft.leaseReads && isEnabled("leases") },
     snapshots: { ...plan.snapshots, logBytes },
-    membershipChangeGapMeanUs: has("changes") ? plan.membershipChangeGapMeanUs : null,
-    readBackShare: has("promptReads") ? plan.readBackShare : 0,
-    hasSnapshotConflict: plan.hasSnapshotConflict && has("meetings"),
-    store: has("store") ? store : null,
-    loopIterationMeanUs: has("busyLoops") ? plan.loopIterationMeanUs : 0,
-    sessionTtlMs: has("expiry") ? plan.sessionTtlMs : SESSION_TTL_DEFAULT_MS,
+    membershipChangeGapMeanUs: isEnabled("changes") ? plan.membershipChangeGapMeanUs : null,
+    readBackShare: isEnabled("promptReads") ? plan.readBackShare : 0,
+    hasSnapshotConflict: plan.hasSnapshotConflict && isEnabled("meetings"),
+    store: isEnabled("store") ? store : null,
+    loopIterationMeanUs: isEnabled("busyLoops") ? plan.loopIterationMeanUs : 0,
+    sessionTtlMs: isEnabled("expiry") ? plan.sessionTtlMs : SESSION_TTL_DEFAULT_MS,
   };
 }
 
@@ -175,7 +177,7 @@ export function planSizes(plan: SimulationPlan): Record<SizeName, number> {
 }
 
 /** The command-line arguments for `overrides`. */
-export function overrideArguments(overrides: PlanOverrides): string[] {
+export function overridesToArguments(overrides: PlanOverrides): string[] {
   const { fabric, storage, without = [], sizes = {} } = overrides;
   const fabricArgs = fabric === undefined ? [] : ["--fabric", fabric];
   const storageArgs = storage === undefined ? [] : ["--storage", storage];

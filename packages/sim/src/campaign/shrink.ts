@@ -28,7 +28,14 @@ export interface ShrinkOptions {
 }
 
 /** The counts to reduce, in this order. */
-const COUNTS = ["nodes", "clients", "sessions", "store-users", "keys", "value-bytes"] as const;
+const SIZES_TO_REDUCE = [
+  "nodes",
+  "clients",
+  "sessions",
+  "store-users",
+  "keys",
+  "value-bytes",
+] as const;
 
 /** The smallest run found, and how many runs that took. */
 export interface Shrunk extends FailingRun {
@@ -49,29 +56,29 @@ export async function shrinkFailure(options: ShrinkOptions): Promise<Shrunk> {
 class Shrinker {
   readonly #options: ShrinkOptions;
   readonly #failureKind: string;
-  #best: FailingRun;
-  #runs = 0;
+  #smallestRun: FailingRun;
+  #runCount = 0;
 
   constructor(options: ShrinkOptions) {
     this.#options = options;
-    this.#best = options.failing;
+    this.#smallestRun = options.failing;
     this.#failureKind = failureKind(options.failing.failure);
   }
 
   smallest(): Shrunk {
-    return { ...this.#best, runs: this.#runs };
+    return { ...this.#smallestRun, runs: this.#runCount };
   }
 
   async shrink(): Promise<void> {
     await this.#endAtFailure();
     for (let round = 0; round < ROUNDS_MAX; round++) {
-      const before = this.#best;
+      const before = this.#smallestRun;
       await this.#omitFeatures();
-      for (const name of COUNTS) {
+      for (const name of SIZES_TO_REDUCE) {
         await this.#reduceSize(name, 1);
       }
       await this.#reduceSize("safety-ms", DURATION_PRECISION_MS);
-      if (this.#best === before) return;
+      if (this.#smallestRun === before) return;
     }
   }
 
@@ -80,34 +87,38 @@ class Shrinker {
    * failure.
    */
   async #endAtFailure(): Promise<void> {
-    const endMs = Math.ceil(this.#best.simulatedMs) + DURATION_PRECISION_MS;
+    const endMs = Math.ceil(this.#smallestRun.simulatedMs) + DURATION_PRECISION_MS;
     if (endMs < this.#sizes()["safety-ms"]) await this.#trySize("safety-ms", endMs);
   }
 
   /** Tries to omit everything, then each half, then one item at a time. */
   async #omitFeatures(): Promise<void> {
-    const plan = planForSeed(this.#options.seed, this.#best.overrides);
+    const plan = planForSeed(this.#options.seed, this.#smallestRun.overrides);
     // Prefer the message-level network model, whose traces are easier to read than those of byte
     // streams.
-    if (plan.streams !== null) await this.#try({ ...this.#best.overrides, fabric: "messages" });
+    if (plan.streams !== null) {
+      await this.#tryOverrides({ ...this.#smallestRun.overrides, fabric: "messages" });
+    }
     // Likewise, prefer the storage model to a real database.
-    if (plan.usesSqlite) await this.#try({ ...this.#best.overrides, storage: "model" });
-    const features = enabledFeatures(planForSeed(this.#options.seed, this.#best.overrides));
+    if (plan.usesSqlite) {
+      await this.#tryOverrides({ ...this.#smallestRun.overrides, storage: "model" });
+    }
+    const features = enabledFeatures(planForSeed(this.#options.seed, this.#smallestRun.overrides));
     const half = Math.floor(features.length / 2);
     for (const subset of [features, features.slice(0, half), features.slice(half)]) {
       if (subset.length > 1) await this.#tryWithout(subset);
     }
     for (const feature of features) {
-      if (this.#best.overrides.without?.includes(feature) !== true) {
+      if (this.#smallestRun.overrides.without?.includes(feature) !== true) {
         await this.#tryWithout([feature]);
       }
     }
   }
 
   #tryWithout(features: readonly Dispensable[]): Promise<boolean> {
-    const { without = [], ...otherOverrides } = this.#best.overrides;
+    const { without = [], ...otherOverrides } = this.#smallestRun.overrides;
     const newlyOmitted = features.filter((feature) => !without.includes(feature));
-    return this.#try({ ...otherOverrides, without: [...without, ...newlyOmitted] });
+    return this.#tryOverrides({ ...otherOverrides, without: [...without, ...newlyOmitted] });
   }
 
   /** Tries the minimum first, which often still fails, and then bisects. */
@@ -121,24 +132,24 @@ class Shrinker {
   }
 
   #sizes(): Record<SizeName, number> {
-    return planSizes(planForSeed(this.#options.seed, this.#best.overrides));
+    return planSizes(planForSeed(this.#options.seed, this.#smallestRun.overrides));
   }
 
   #trySize(name: SizeName, size: number): Promise<boolean> {
-    const { sizes = {}, ...otherOverrides } = this.#best.overrides;
-    return this.#try({ ...otherOverrides, sizes: { ...sizes, [name]: size } });
+    const { sizes = {}, ...otherOverrides } = this.#smallestRun.overrides;
+    return this.#tryOverrides({ ...otherOverrides, sizes: { ...sizes, [name]: size } });
   }
 
   /**
    * Reruns the seed with `overrides`, and returns whether it still fails in the same way. If so,
    * that run becomes the smallest so far.
    */
-  async #try(overrides: PlanOverrides): Promise<boolean> {
-    this.#runs++;
+  async #tryOverrides(overrides: PlanOverrides): Promise<boolean> {
+    this.#runCount++;
     const { failure, eventCount, simulatedMs } = await this.#options.rerun(overrides);
     if (failure === null || failureKind(failure) !== this.#failureKind) return false;
-    this.#best = { overrides, failure, eventCount, simulatedMs };
-    this.#options.onSmaller?.(this.#best, this.#runs);
+    this.#smallestRun = { overrides, failure, eventCount, simulatedMs };
+    this.#options.onSmaller?.(this.#smallestRun, this.#runCount);
     return true;
   }
 }

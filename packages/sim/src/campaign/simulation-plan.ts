@@ -95,10 +95,10 @@ export interface StoreSettings {
  * - `oneNode`: only those of one node.
  * - `client`: only the client's.
  */
-export const THIN_LINK_SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
+export const BANDWIDTH_LIMIT_SCOPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
 
-export interface ThinLinks extends LinkLimit {
-  readonly shape: (typeof THIN_LINK_SHAPES)[number];
+export interface BandwidthLimits extends LinkLimit {
+  readonly shape: (typeof BANDWIDTH_LIMIT_SCOPES)[number];
 }
 
 /** Everything that a seed determines before the run begins. All times are simulated. */
@@ -111,7 +111,7 @@ export interface SimulationPlan {
   /** Null if the run uses whole messages instead of byte streams. */
   readonly streams: StreamFaults | null;
   /** Null: machines have unlimited bandwidth. */
-  readonly thinLinks: ThinLinks | null;
+  readonly thinLinks: BandwidthLimits | null;
   readonly disk: DiskSpeed;
   /**
    * Mean duration of an event loop iteration. Messages and reads can arrive during it, before the

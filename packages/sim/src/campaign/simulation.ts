@@ -15,7 +15,7 @@ import { omittedFaults, overridePlan } from "./plan-overrides.ts";
 import { checkSessionExpiry } from "../calm/session-silence.ts";
 import { SimClient } from "../clients/sim-client.ts";
 import { SimCluster } from "../machine/sim-cluster.ts";
-import { StreamInjector } from "./stream-injector.ts";
+import { StreamFaultInjector } from "./stream-fault-injector.ts";
 import { replaceLostMembers, SimOperator } from "../clients/sim-operator.ts";
 import { SimStoreUser } from "../clients/sim-store-user.ts";
 import { SimWatcher } from "../clients/sim-watcher.ts";
@@ -51,7 +51,7 @@ import { checkInvalidCallers } from "../calm/invalid-callers.ts";
 const LIVENESS_LIMIT_US = 30_000_000;
 
 /** Time for paused servers to handle their queued requests once the faults have ended. */
-const RESUME_US = 1_000;
+const DRAIN_AFTER_RESUME_US = 1_000;
 /**
  * Probability that a run includes a {@link SimSubscriber}. Applies only to byte-stream runs, whose
  * simulated network carries bytes over connections instead of whole messages.
@@ -109,7 +109,7 @@ export async function simulate(
   const cluster = new SimCluster({ plan, random, parts: options.parts ?? {}, onEvent });
   const runCatchingFailure = (): Promise<SimulationFailure | null> =>
     catchFailure(cluster.trace, async () => {
-      await run(cluster, plan, random, options.parts?.createClient);
+      await runDefaultScenario(cluster, plan, random, options.parts?.createClient);
       // Surface any unhandled rejections from the last events.
       if (cluster.streams !== null) await cluster.promises.throwIfRejected();
     });
@@ -143,8 +143,8 @@ function collectResult(
 export function planForSeed(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
   const random = createRandom(seed).fork("plan");
   const fabric = selectScenario(overrides) === null ? overrides.fabric : "streams";
-  const drawn = drawPlan(random, omittedFaults(overrides), fabric);
-  return overridePlan(drawn, overrides);
+  const randomPlan = drawPlan(random, omittedFaults(overrides), fabric);
+  return overridePlan(randomPlan, overrides);
 }
 
 /** The scenario that replaces the default single-cluster run, if any. */
@@ -170,7 +170,7 @@ interface WritingClient {
   stop(): void;
 }
 
-async function run(
+async function runDefaultScenario(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
@@ -183,35 +183,35 @@ async function run(
   }
   const reader = startReadBackClient(cluster, plan, random.fork("prompt reads"));
   const subscriber = startSubscriber(cluster, random.fork("dashboards"));
-  const users = startUsers(cluster, plan, random, createClient);
+  const clients = startAllClients(cluster, plan, random, createClient);
   const injector = new FaultInjector(cluster, plan, random.fork("faults"));
   injector.start();
   const operator = startOperator(cluster, plan, random);
   await cluster.runUntil(() => false, plan.faultPhaseUs);
 
   injector.stop();
-  users.injector?.stop();
+  clients.injector?.stop();
   operator?.stop();
   cluster.endFaults();
   // Ending the faults has resumed any paused server. Let it handle its queued requests before a
   // majority is chosen below, because they may change the membership.
-  await cluster.runUntil(() => true, RESUME_US);
-  healMajority(cluster, random.fork("heal"));
-  const writers = [...users.writers, ...users.startLateClients()];
+  await cluster.runUntil(() => true, DRAIN_AFTER_RESUME_US);
+  runOnlyRandomMajority(cluster, random.fork("heal"));
+  const writers = [...clients.writers, ...clients.startLateClients()];
   await requireWrites(cluster, writers);
-  await checkSessionExpiry(cluster, users.libraryClients, plan, random.fork("silence"));
-  for (const client of [...writers, ...users.otherClients]) client.stop();
+  await checkSessionExpiry(cluster, clients.libraryClients, plan, random.fork("silence"));
+  for (const client of [...writers, ...clients.otherClients]) client.stop();
   reader?.stop();
 
   for (const node of cluster.nodes) cluster.start(node);
-  await requireReplacement(cluster);
+  await requireLostServersReplaced(cluster);
   requireInvariant(
     await cluster.runUntilCaughtUp(() => hasConverged(cluster), LIVENESS_LIMIT_US),
     "Liveness",
-    () => `the healed nodes do not agree: ${describe(cluster.nodes)}`,
+    () => `the healed nodes do not agree: ${describeNodes(cluster.nodes)}`,
   );
   const convergedUs = cluster.scheduler.nowUs;
-  await requireWatchersCaughtUp(cluster, users.watchers);
+  await requireWatchersCaughtUp(cluster, clients.watchers);
   await subscriber?.requireConvergence();
   await requireBoundedLogs(cluster, plan);
   await requireNoHalfOpen(cluster);
@@ -235,7 +235,7 @@ async function run(
 type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isCaughtUp">;
 
 /** The cluster's clients. */
-interface Users {
+interface ClusterClients {
   /** The cluster counts as available again once one of these clients has a new write acknowledged. */
   readonly writers: readonly WritingClient[];
   /** Clients whose writes are not used for the availability check. */
@@ -246,22 +246,22 @@ interface Users {
    * needed because every node that the initial clients know may be down or removed.
    */
   startLateClients(): readonly WritingClient[];
-  readonly injector: StreamInjector | null;
+  readonly injector: StreamFaultInjector | null;
   /** The initial clients that use the client library. */
   readonly libraryClients: readonly SimLibraryClient[];
 }
 
-function startUsers(
+function startAllClients(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
   createClient: CreateClient | undefined,
-): Users {
+): ClusterClients {
   const { streams } = cluster;
   if (streams === null) {
-    const writers = startClients(cluster, plan, random);
+    const writers = startSessionlessClients(cluster, plan, random);
     const otherClients = [
-      ...startSessions(cluster, plan, random),
+      ...startSessionClients(cluster, plan, random),
       ...startStoreUsers(cluster, plan, random),
     ];
     const watchers = startWatchers(cluster, plan, random);
@@ -283,8 +283,11 @@ function startUsers(
   });
   for (const client of writers) client.start();
   const faultRandom = random.fork("stream faults");
-  const lockers = startLockUsers(cluster, streams, plan, random.fork("locks"));
-  const injector = new StreamInjector(cluster, streams, writers, { plan, random: faultRandom });
+  const lockUsers = startLockUsers(cluster, streams, plan, random.fork("locks"));
+  const injector = new StreamFaultInjector(cluster, streams, writers, {
+    plan,
+    random: faultRandom,
+  });
   injector.start();
   const startLateClients = (): readonly WritingClient[] => {
     const nodes = cluster.nodes.filter((node) => node.isRunning).map(({ id }) => id);
@@ -303,7 +306,7 @@ function startUsers(
   const watchers = startLibraryWatchers(cluster, streams, plan, random);
   return {
     writers,
-    otherClients: lockers,
+    otherClients: lockUsers,
     watchers,
     startLateClients,
     injector,
@@ -360,7 +363,7 @@ async function requireNoHalfOpen(cluster: SimCluster): Promise<void> {
   );
 }
 
-function startSessions(
+function startSessionClients(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
@@ -430,7 +433,7 @@ async function requireLeasesExpire(cluster: SimCluster): Promise<void> {
   const { model } = cluster.checker.history.store;
   requireInvariant(
     await cluster.runUntil(
-      () => !model.leases().some((lease) => cluster.leaseTimes.isExpired(lease)),
+      () => !model.leases().some((lease) => cluster.leaseTimeChecker.isExpired(lease)),
       LIVENESS_LIMIT_US,
     ),
     "Leases Last",
@@ -449,7 +452,7 @@ function startOperator(
   return operator;
 }
 
-function startClients(
+function startSessionlessClients(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
@@ -467,7 +470,7 @@ function startClients(
  * Starts a random majority of every configuration that may be in force, and crashes the other nodes
  * so that their disks cannot help.
  */
-function healMajority(cluster: SimCluster, random: SeededRandom): void {
+function runOnlyRandomMajority(cluster: SimCluster, random: SeededRandom): void {
   const up = new Set(cluster.nodes);
   for (const node of random.shuffle(cluster.nodes)) {
     up.delete(node);
@@ -490,12 +493,12 @@ async function requireWrites(
       LIVENESS_LIMIT_US,
     ),
     "Liveness",
-    () => `a healed majority serves no write: ${describe(cluster.nodes)}`,
+    () => `a healed majority serves no write: ${describeNodes(cluster.nodes)}`,
   );
 }
 
 /** The operator retries until every server that lost its data is replaced. */
-async function requireReplacement(cluster: SimCluster): Promise<void> {
+async function requireLostServersReplaced(cluster: SimCluster): Promise<void> {
   let nextAttemptUs = 0;
   const isDone = (): boolean => {
     if (!cluster.nodes.some((node) => node.isDataLost)) return true;
@@ -506,7 +509,7 @@ async function requireReplacement(cluster: SimCluster): Promise<void> {
   requireInvariant(
     await cluster.runUntilCaughtUp(isDone, LIVENESS_LIMIT_US),
     "Liveness",
-    () => `servers that lost their data were not replaced: ${describe(cluster.nodes)}`,
+    () => `servers that lost their data were not replaced: ${describeNodes(cluster.nodes)}`,
   );
 }
 
@@ -538,7 +541,7 @@ function hasConverged(cluster: SimCluster): boolean {
   });
 }
 
-function describe(nodes: readonly SimNode[]): string {
+function describeNodes(nodes: readonly SimNode[]): string {
   return nodes
     .map((node) => {
       const view = node.view();

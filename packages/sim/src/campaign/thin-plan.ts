@@ -2,10 +2,10 @@ import { configurationOf } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { CHUNK_MAX_BYTES } from "@quorate/node/internal/driver/snapshot-transfer";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import { RAFT_DEFAULTS } from "@quorate/node/internal/raft/index";
 import type { Fault, SimulationPlan } from "./simulation-plan.ts";
-import { THIN_LINK_SHAPES } from "./simulation-plan.ts";
+import { BANDWIDTH_LIMIT_SCOPES } from "./simulation-plan.ts";
 
 /**
  * Faults that are disabled in runs on thin (low-bandwidth) links. Such runs look for needless
@@ -33,7 +33,7 @@ export function withThinLinks(plan: SimulationPlan, random: SeededRandom): Simul
   return {
     ...plan,
     thinLinks: {
-      shape: random.pick(THIN_LINK_SHAPES),
+      shape: random.pick(BANDWIDTH_LIMIT_SCOPES),
       // 4 and 10 Mbit/s.
       bytesPerMs: random.pick([500, 500, 1250]),
       // The delay of each link. A round trip crosses at most four links, so its total delay is at
@@ -50,7 +50,7 @@ export function withThinLinks(plan: SimulationPlan, random: SeededRandom): Simul
     },
     membershipChangeGapMeanUs: null,
     sessionTtlMs: SESSION_TTL_DEFAULT_MS,
-    store: { limits: STORE_LIMITS, userCount: 0 },
+    store: { limits: DEFAULT_STORE_LIMITS, userCount: 0 },
     // Larger than a connection's initial send window, so that a fault can occur while a frame is
     // only partly sent.
     valueBytes: 20_000,

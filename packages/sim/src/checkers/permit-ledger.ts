@@ -7,9 +7,9 @@ export const PERMITS_PREFIX = "permits/";
 
 interface Contender {
   readonly key: string;
-  readonly name: string;
+  readonly semaphoreName: string;
   readonly token: number;
-  readonly limit: number;
+  readonly permitCount: number;
 }
 
 /**
@@ -22,11 +22,11 @@ export class PermitLedger {
   readonly #contenders = new Map<string, Contender>();
   /**
    * The contenders that were entitled to a permit at some revision, by fencing token. A contender
-   * is entitled when fewer than `limit` others are ahead of it in the queue.
+   * is entitled when fewer than `permitCount` others are ahead of it in the queue.
    */
-  readonly #eligible = new Map<number, Contender>();
+  readonly #entitledByToken = new Map<number, Contender>();
   readonly #holders = new Map<string, Contender & { readonly held: HeldLock }>();
-  readonly #evicted = new Set<string>();
+  readonly #evictedKeys = new Set<string>();
   #revision = 0;
 
   get keys(): string[] {
@@ -38,17 +38,17 @@ export class PermitLedger {
    * can only learn of that afterwards.
    */
   beforeEviction(key: string): void {
-    this.#evicted.add(key);
+    this.#evictedKeys.add(key);
     this.#holders.delete(key);
   }
 
   onChange({ type, kv }: WatchEvent): void {
     const key = Buffer.from(kv.key).toString();
     if (!this.#advanceTo(kv.modRevision) || !key.startsWith(PERMITS_PREFIX)) return;
-    const name = key.slice(0, key.lastIndexOf("/"));
+    const semaphoreName = key.slice(0, key.lastIndexOf("/"));
     if (type === "put") {
-      const limit = Number(/\d+/u.exec(Buffer.from(kv.value).toString())?.[0] ?? 1);
-      this.#contenders.set(key, { key, name, token: kv.createRevision, limit });
+      const permitCount = Number(/\d+/u.exec(Buffer.from(kv.value).toString())?.[0] ?? 1);
+      this.#contenders.set(key, { key, semaphoreName, token: kv.createRevision, permitCount });
     } else {
       this.#contenders.delete(key);
       requireInvariant(
@@ -58,9 +58,11 @@ export class PermitLedger {
       );
       this.#holders.delete(key);
     }
-    const queue = [...this.#contenders.values()].filter((entry) => entry.name === name);
+    const queue = [...this.#contenders.values()].filter(
+      (entry) => entry.semaphoreName === semaphoreName,
+    );
     for (const [position, entry] of queue.entries()) {
-      if (position < entry.limit) this.#eligible.set(entry.token, entry);
+      if (position < entry.permitCount) this.#entitledByToken.set(entry.token, entry);
     }
   }
 
@@ -73,7 +75,7 @@ export class PermitLedger {
   #advanceTo(revision: number): boolean {
     if (revision < this.#revision) return false;
     if (revision > this.#revision + 1) {
-      for (const entry of this.#contenders.values()) this.#eligible.set(entry.token, entry);
+      for (const entry of this.#contenders.values()) this.#entitledByToken.set(entry.token, entry);
       this.#contenders.clear();
     }
     this.#revision = revision;
@@ -81,7 +83,7 @@ export class PermitLedger {
   }
 
   onAcquired(holder: string, held: HeldLock): void {
-    const contender = this.#eligible.get(held.token);
+    const contender = this.#entitledByToken.get(held.token);
     requireInvariant(
       contender !== undefined,
       "Permits Limit",
@@ -90,13 +92,13 @@ export class PermitLedger {
     // Take the key from `contender`, not from `held`. Reading the `held.key` getter stops the
     // client from reusing the lock's lease, and a checker must not change the client's behavior.
     const { key } = contender;
-    if (held.signal.aborted || this.#evicted.has(key)) return;
+    if (held.signal.aborted || this.#evictedKeys.has(key)) return;
     this.#holders.set(key, { ...contender, held });
     const holders = [...this.#holders.values()].filter(
-      (entry) => entry.name === contender.name && !entry.held.signal.aborted,
+      (entry) => entry.semaphoreName === contender.semaphoreName && !entry.held.signal.aborted,
     );
     requireInvariant(
-      holders.every(({ limit }) => holders.length <= limit),
+      holders.every(({ permitCount }) => holders.length <= permitCount),
       "Permits Limit",
       () => `${holder} got ${key} as holder number ${holders.length}, which exceeds a limit`,
     );

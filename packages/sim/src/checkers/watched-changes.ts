@@ -19,7 +19,7 @@ export interface WatchFilter extends KeyRange {
  * once, in order, and in whole revisions.
  */
 export class WatchedChanges {
-  readonly #client: string;
+  readonly #clientName: string;
   readonly #store: StoreChecker;
   readonly #filter: WatchFilter;
   /** Everything before this revision has been delivered; 0: the watch has not started. */
@@ -27,8 +27,8 @@ export class WatchedChanges {
   /** How many changes of the next revision have been delivered. */
   #deliveredInNextRevision = 0;
 
-  constructor(client: string, store: StoreChecker, filter: WatchFilter) {
-    this.#client = client;
+  constructor(clientName: string, store: StoreChecker, filter: WatchFilter) {
+    this.#clientName = clientName;
     this.#store = store;
     this.#filter = filter;
   }
@@ -40,9 +40,9 @@ export class WatchedChanges {
 
   /** A node starts the watch at `startRevision`, for a client that had seen `seenRevision`. */
   opened(startRevision: number, seenRevision: number): void {
-    const isFirst = this.#nextRevision === 0;
+    const isFirstOpen = this.#nextRevision === 0;
     this.#require(
-      isFirst ? startRevision > seenRevision : startRevision === this.#nextRevision,
+      isFirstOpen ? startRevision > seenRevision : startRevision === this.#nextRevision,
       () => `begins at ${startRevision} after revision ${seenRevision}, not ${this.#nextRevision}`,
     );
     this.#nextRevision = startRevision;
@@ -75,9 +75,10 @@ export class WatchedChanges {
     );
     const isSameRevision = this.#nextRevision === revision;
     this.#nextRevision = isPart ? revision : revision + 1;
-    const count = events.filter(({ kv }) => kv.modRevision === revision).length;
+    const eventsInLastRevision = events.filter(({ kv }) => kv.modRevision === revision).length;
     if (isPart) {
-      this.#deliveredInNextRevision = (isSameRevision ? this.#deliveredInNextRevision : 0) + count;
+      this.#deliveredInNextRevision =
+        (isSameRevision ? this.#deliveredInNextRevision : 0) + eventsInLastRevision;
     } else this.#deliveredInNextRevision = 0;
   }
 
@@ -112,6 +113,6 @@ export class WatchedChanges {
   }
 
   #require(condition: boolean, describe: () => string): void {
-    requireInvariant(condition, "Watches Tell All", () => `${this.#client} ${describe()}`);
+    requireInvariant(condition, "Watches Tell All", () => `${this.#clientName} ${describe()}`);
   }
 }

@@ -34,17 +34,19 @@ export class ReadBackClient {
   readonly #cluster: SimCluster;
   readonly #random: SeededRandom;
   readonly #sendRead: SendRead;
-  #node: SimNode;
+  #targetNode: SimNode;
 
-  /** `share` is the fraction of writes that are read back. */
-  constructor(cluster: SimCluster, share: number, random: SeededRandom) {
+  /** `readBackFraction` is the fraction of writes that are read back. */
+  constructor(cluster: SimCluster, readBackFraction: number, random: SeededRandom) {
     this.#cluster = cluster;
     this.#random = random;
-    this.#node = random.pick(cluster.nodes);
+    this.#targetNode = random.pick(cluster.nodes);
     this.#sendRead =
-      cluster.streams === null ? readDirectly : createLibraryRead(cluster, cluster.streams, random);
+      cluster.streams === null
+        ? readDirectly
+        : createClientLibraryReader(cluster, cluster.streams, random);
     cluster.checker.history.onAcknowledged = (key) => {
-      if (random.chance(share)) this.#readSoon(key);
+      if (random.chance(readBackFraction)) this.#readSoon(key);
     };
   }
 
@@ -58,19 +60,20 @@ export class ReadBackClient {
    */
   #readSoon(key: Uint8Array): void {
     const { scheduler, trace, coverage, checker } = this.#cluster;
-    if (!this.#node.isRunning || !this.#random.chance(SAME_NODE_CHANCE)) {
-      this.#node = this.#random.pick(this.#cluster.nodes);
+    if (!this.#targetNode.isRunning || !this.#random.chance(SAME_NODE_CHANCE)) {
+      this.#targetNode = this.#random.pick(this.#cluster.nodes);
     }
-    const node = this.#node;
+    const node = this.#targetNode;
     scheduler.schedule(1 + this.#random.exponential(READ_DELAY_MEAN_US), () => {
       const { history } = checker;
       const operation: Operation = {
         client: CLIENT_NAME,
         key,
         command: null,
-        floor: history.floor,
+        highestSeenIndex: history.highestSeenIndex,
       };
-      const isBehind = (node.view()?.commitIndex ?? operation.floor) < operation.floor;
+      const isBehind =
+        (node.view()?.commitIndex ?? operation.highestSeenIndex) < operation.highestSeenIndex;
       trace.record("read", node.id, CLIENT_NAME);
       this.#sendRead(node, key, (appliedIndex, value) => {
         if (isBehind) coverage.add("readsBehindWrites");
@@ -86,20 +89,20 @@ const readDirectly: SendRead = (node, key, onReply) => {
   });
 };
 
-function createLibraryRead(
+function createClientLibraryReader(
   cluster: SimCluster,
   streams: SimStreams,
   random: SeededRandom,
 ): SendRead {
   const process = new SimProcess(cluster.scheduler, 1, () => undefined);
   const libraryRandom = random.fork("library");
-  let boots = 0;
+  let bootCount = 0;
   const client = new QuorateClient(
     { endpoints: cluster.nodes.map(({ id }) => simAddress(id)), clientName: CLIENT_NAME },
     {
       stack: new SimStack(streams, CLIENT_NAME, process),
       random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
-      newBootId: () => `${CLIENT_NAME}-${boots++}`,
+      newBootId: () => `${CLIENT_NAME}-${bootCount++}`,
     },
   );
   return (node, key, onReply) => {

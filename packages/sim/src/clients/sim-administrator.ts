@@ -9,7 +9,7 @@ import type { SimStreams } from "../network/sim-streams.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 /** Delay before a retry after a transient error. */
-const RETRY_US = 300_000;
+const RETRY_DELAY_US = 300_000;
 
 const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   "changeInProgress",
@@ -55,19 +55,19 @@ export class SimAdministrator {
     this.#stack = new SimStack(streams, HELLO.from, process);
   }
 
-  /** Returns the reply's error code, or `done`. Null if no leader replied within `limitUs`. */
-  async request(attempt: ChangeAttempt, limitUs: number): Promise<string | null> {
+  /** Returns the reply's error code, or `done`. Null if no leader replied within `timeoutUs`. */
+  async request(attempt: ChangeAttempt, timeoutUs: number): Promise<string | null> {
     const { scheduler } = this.#cluster;
-    const endUs = scheduler.nowUs + limitUs;
+    const endUs = scheduler.nowUs + timeoutUs;
     while (scheduler.nowUs < endUs) {
       const code = await this.#requestOnce(attempt, endUs - scheduler.nowUs);
       if (code !== null && !TRANSIENT_CODES.has(code)) return code;
-      await this.#cluster.runUntil(() => false, RETRY_US);
+      await this.#cluster.runUntil(() => false, RETRY_DELAY_US);
     }
     return null;
   }
 
-  async #requestOnce(attempt: ChangeAttempt, limitUs: number): Promise<string | null> {
+  async #requestOnce(attempt: ChangeAttempt, timeoutUs: number): Promise<string | null> {
     const leader = this.#cluster.leader();
     if (leader === null) return null;
     const answer: { code: string | null } = { code: null };
@@ -95,7 +95,7 @@ export class SimAdministrator {
         onClose();
       },
     );
-    await this.#cluster.runUntil(() => answer.code !== null, limitUs);
+    await this.#cluster.runUntil(() => answer.code !== null, timeoutUs);
     dialing.cancel();
     void dialing.connected.then((connection) => connection.close(), onClose);
     this.#cluster.trace.record("administrator", leader.id, answer.code ?? "silence");

@@ -17,7 +17,7 @@ const BURST_MAX_WRITES = 12;
 interface Call {
   readonly operation: Operation;
   readonly sentUs: number;
-  isOver: boolean;
+  hasStoppedWaiting: boolean;
 }
 
 /**
@@ -34,7 +34,7 @@ export class SimClient {
    * Probability that the next request goes to the node that served the last one, or to the leader
    * named in a redirect.
    */
-  readonly #stickiness: number;
+  readonly #followHintChance: number;
   #isActive = true;
   #target: SimNode;
   #writeCount = 0;
@@ -48,7 +48,7 @@ export class SimClient {
     this.#cluster = cluster;
     this.#plan = plan;
     this.#random = random;
-    this.#stickiness = random.pick([0, 0.8, 0.99]);
+    this.#followHintChance = random.pick([0, 0.8, 0.99]);
     this.#target = random.pick(cluster.nodes);
   }
 
@@ -66,18 +66,18 @@ export class SimClient {
   }
 
   #scheduleNext(meanUs: number): void {
-    this.#after(meanUs, () => {
+    this.#afterRandomDelay(meanUs, () => {
       if (!this.#isActive) return;
       if (this.#random.chance(this.#plan.invalidCommandChance)) this.#proposeInvalid();
       if (this.#random.chance(this.#plan.readChance)) this.#read();
-      else this.#writeSome();
+      else this.#writeOneOrBurst();
     });
   }
 
   /** Usually sends one write. Sometimes sends a burst, and waits only for its last write. */
-  #writeSome(): void {
-    const burst = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
-    for (let sent = 0; sent < burst; sent++) this.#write({ waits: false });
+  #writeOneOrBurst(): void {
+    const extraWrites = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
+    for (let sent = 0; sent < extraWrites; sent++) this.#write({ waits: false });
     this.#write({ waits: true });
   }
 
@@ -85,13 +85,13 @@ export class SimClient {
     this.#writeCount++;
     const [key, command] = this.#drawCommand();
     const node = this.#target;
-    const call = this.#call(key, command);
-    call.isOver = !waits;
-    this.#after(LATENCY_MEAN_US, () => {
+    const call = this.#beginCall(key, command);
+    call.hasStoppedWaiting = !waits;
+    this.#afterRandomDelay(LATENCY_MEAN_US, () => {
       const isListening = node.propose(command, (outcome) => {
-        this.#after(LATENCY_MEAN_US, () => this.#settleWrite(call, node, outcome));
+        this.#afterRandomDelay(LATENCY_MEAN_US, () => this.#handleWriteReply(call, node, outcome));
       });
-      if (!isListening) this.#finish(call, null);
+      if (!isListening) this.#finishAndScheduleNext(call, null);
     });
   }
 
@@ -108,7 +108,7 @@ export class SimClient {
     });
   }
 
-  #settleWrite(call: Call, node: SimNode, outcome: ProposalOutcome<KvResult>): void {
+  #handleWriteReply(call: Call, node: SimNode, outcome: ProposalOutcome<KvResult>): void {
     const { history } = this.#cluster.checker;
     const { coverage } = this.#cluster;
     switch (outcome.kind) {
@@ -116,16 +116,16 @@ export class SimClient {
         coverage.add("writesAcknowledged");
         history.writeAcknowledged(call.operation, outcome.index);
         this.#lastAcknowledgedSentUs = Math.max(this.#lastAcknowledgedSentUs, call.sentUs);
-        this.#finish(call, node.id, this.#plan.thinkTimeMeanUs);
+        this.#finishAndScheduleNext(call, node.id, this.#plan.thinkTimeMeanUs);
         break;
       case "notApplied":
         coverage.add("writesRefused");
         history.writeRefused(call.operation);
-        this.#finish(call, outcome.leaderId);
+        this.#finishAndScheduleNext(call, outcome.leaderId);
         break;
       case "unknown":
         coverage.add("writesUnknown");
-        this.#finish(call, outcome.leaderId);
+        this.#finishAndScheduleNext(call, outcome.leaderId);
         break;
     }
   }
@@ -133,46 +133,53 @@ export class SimClient {
   #read(): void {
     const key = this.#drawReadKey();
     const node = this.#target;
-    const call = this.#call(key, null);
-    this.#after(LATENCY_MEAN_US, () => {
+    const call = this.#beginCall(key, null);
+    this.#afterRandomDelay(LATENCY_MEAN_US, () => {
       const isListening = node.read(key, (answer) => {
         const isLeader = this.#cluster.leader() === node;
-        this.#after(LATENCY_MEAN_US, () => this.#settleRead(call, answer, isLeader));
+        this.#afterRandomDelay(LATENCY_MEAN_US, () =>
+          this.#handleReadReply(call, answer, isLeader),
+        );
       });
-      if (!isListening) this.#finish(call, null);
+      if (!isListening) this.#finishAndScheduleNext(call, null);
     });
   }
 
-  #settleRead(call: Call, answer: ReadAnswer, isLeader: boolean): void {
+  #handleReadReply(call: Call, answer: ReadAnswer, isLeader: boolean): void {
     const { coverage, checker } = this.#cluster;
     if (answer.kind === "failed") {
-      this.#finish(call, answer.leaderId);
+      this.#finishAndScheduleNext(call, answer.leaderId);
       return;
     }
     coverage.add("readsAnswered");
     if (!isLeader) coverage.add("readsByFollowers");
     checker.history.readAnswered(call.operation, answer.appliedIndex, answer.value);
-    this.#finish(call, this.#target.id, this.#plan.thinkTimeMeanUs);
+    this.#finishAndScheduleNext(call, this.#target.id, this.#plan.thinkTimeMeanUs);
   }
 
-  #call(key: Uint8Array, command: Uint8Array | null): Call {
+  #beginCall(key: Uint8Array, command: Uint8Array | null): Call {
     const { scheduler, checker, trace } = this.#cluster;
     trace.record(command === null ? "read" : "write", this.#target.id, this.#name);
-    const operation = { client: this.#name, key, command, floor: checker.history.floor };
-    const call: Call = { operation, sentUs: scheduler.nowUs, isOver: false };
+    const operation = {
+      client: this.#name,
+      key,
+      command,
+      highestSeenIndex: checker.history.highestSeenIndex,
+    };
+    const call: Call = { operation, sentUs: scheduler.nowUs, hasStoppedWaiting: false };
     scheduler.schedule(this.#plan.requestTimeoutUs, () => {
-      if (!call.isOver && command !== null) this.#cluster.coverage.add("writesUnknown");
-      this.#finish(call, null);
+      if (!call.hasStoppedWaiting && command !== null) this.#cluster.coverage.add("writesUnknown");
+      this.#finishAndScheduleNext(call, null);
     });
     return call;
   }
 
   /** Continues with the next request, unless the client has already stopped waiting for this call. */
-  #finish(call: Call, hintedId: NodeId | null, pauseMeanUs = BACKOFF_MEAN_US): void {
-    if (call.isOver) return;
-    call.isOver = true;
+  #finishAndScheduleNext(call: Call, hintedId: NodeId | null, pauseMeanUs = BACKOFF_MEAN_US): void {
+    if (call.hasStoppedWaiting) return;
+    call.hasStoppedWaiting = true;
     const hinted = hintedId === null ? null : this.#cluster.node(hintedId);
-    const followsHint = hinted !== null && this.#random.chance(this.#stickiness);
+    const followsHint = hinted !== null && this.#random.chance(this.#followHintChance);
     this.#target = followsHint ? hinted : this.#random.pick(this.#cluster.nodes);
     this.#scheduleNext(pauseMeanUs);
   }
@@ -204,7 +211,7 @@ export class SimClient {
     return Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
   }
 
-  #after(meanUs: number, action: () => void): void {
+  #afterRandomDelay(meanUs: number, action: () => void): void {
     this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), action);
   }
 }

@@ -36,14 +36,14 @@ export class SimLibraryClient {
   #isActive = true;
   #writeCount = 0;
   /** A key that only this client writes, and that it will delete next. */
-  #ownKey: Uint8Array | null = null;
+  #keyToDelete: Uint8Array | null = null;
   #highestSeenRevision = 0;
   /** Each key's modification revision when it was last read; 0 if the key did not exist. */
   readonly #readRevisions = new Map<string, number>();
   /** The id of this client's newest session that is known to have expired; 0 if none. */
   #lastExpiredSession = 0;
   #lastAcknowledgedSentUs = -1;
-  #atNextWrite: (() => void) | null = null;
+  #nextWriteCallback: (() => void) | null = null;
 
   constructor(
     name: string,
@@ -63,8 +63,8 @@ export class SimLibraryClient {
     const requestTimeoutMs = plan.requestTimeoutUs / 1000;
     this.#timeoutMs = hasSessions ? random.pick([requestTimeoutMs, 1500, 5000]) : requestTimeoutMs;
     const stack = new SimStack(streams, name, this.process);
-    const balancer = random.fork("balancer");
-    const usesLoadBalancer = nodes === undefined && balancer.chance(LOAD_BALANCER_CHANCE);
+    const balancerRandom = random.fork("balancer");
+    const usesLoadBalancer = nodes === undefined && balancerRandom.chance(LOAD_BALANCER_CHANCE);
     this.#usesLoadBalancer = usesLoadBalancer;
     this.#client = (createClient ?? ((...args) => new QuorateClient(...args)))(
       {
@@ -75,7 +75,7 @@ export class SimLibraryClient {
       },
       {
         stack: usesLoadBalancer
-          ? behindBalancer(stack, () => balancer.pick(cluster.nodes).id)
+          ? behindBalancer(stack, () => balancerRandom.pick(cluster.nodes).id)
           : stack,
         random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
         newBootId: () => `${name}-${boots++}`,
@@ -90,7 +90,7 @@ export class SimLibraryClient {
 
   start(): void {
     this.process.deliver(() => {
-      this.#work().catch((error: unknown) => this.#cluster.promises.fail(error));
+      this.#runRequestLoop().catch((error: unknown) => this.#cluster.promises.fail(error));
     });
   }
 
@@ -110,7 +110,7 @@ export class SimLibraryClient {
   }
 
   /** Blocks its traffic with these nodes until the returned function is called. */
-  cut(
+  blockTraffic(
     streams: SimStreams,
     from: readonly SimNode[],
     direction: "requests" | "answers" | "both",
@@ -133,10 +133,10 @@ export class SimLibraryClient {
 
   /** Calls `callback` once, when the next write is in flight. */
   atNextWrite(callback: () => void): void {
-    this.#atNextWrite = callback;
+    this.#nextWriteCallback = callback;
   }
 
-  async #work(): Promise<void> {
+  async #runRequestLoop(): Promise<void> {
     await this.#sleep();
     while (this.#isActive) {
       if (this.#random.chance(this.#plan.readChance)) await this.#read();
@@ -147,11 +147,11 @@ export class SimLibraryClient {
 
   /** Usually one write. Sometimes a burst, on one connection and in one session. */
   async #writeSome(): Promise<void> {
-    const burst = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
+    const extraWriteCount = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
     const writes = [this.#write(this.#drawChange())];
-    for (let sent = 0; sent < burst; sent++) writes.push(this.#write(this.#drawPut()));
-    this.#atNextWrite?.();
-    this.#atNextWrite = null;
+    for (let sent = 0; sent < extraWriteCount; sent++) writes.push(this.#write(this.#drawPut()));
+    this.#nextWriteCallback?.();
+    this.#nextWriteCallback = null;
     await Promise.all(writes);
   }
 
@@ -196,7 +196,7 @@ export class SimLibraryClient {
       } else {
         coverage.add("writesUnknown");
       }
-      if (error.code === "sessionExpired") this.#sessionExpired(operation, error, sentUs);
+      if (error.code === "sessionExpired") this.#checkSessionExpiry(operation, error, sentUs);
     }
     if (history.expiredSessionFor(operation) > 0) coverage.add("sessionsExpiredInLibrary");
   }
@@ -205,7 +205,7 @@ export class SimLibraryClient {
    * Checks a write that failed because its session expired. If the write reached a node, its
    * outcome is unknown.
    */
-  #sessionExpired(operation: Operation, { outcome }: RequestError, sentUs: number): void {
+  #checkSessionExpiry(operation: Operation, { outcome }: RequestError, sentUs: number): void {
     const { checker, coverage, scheduler } = this.#cluster;
     this.#lastExpiredSession = Math.max(
       this.#lastExpiredSession,
@@ -242,7 +242,7 @@ export class SimLibraryClient {
       );
       this.#highestSeenRevision = Math.max(this.#highestSeenRevision, revision);
       this.#readRevisions.set(Buffer.from(key).toString("latin1"), found?.modRevision ?? 0);
-      const read = isStale ? { ...operation, floor: 0 } : operation;
+      const read = isStale ? { ...operation, highestSeenIndex: 0 } : operation;
       checker.history.readAnswered(read, appliedIndex, found?.value ?? null);
       coverage.add("readsAnswered");
     } catch (error) {
@@ -259,38 +259,38 @@ export class SimLibraryClient {
   #beginOperation(key: Uint8Array, command: Uint8Array | null): Operation {
     const { checker, trace } = this.#cluster;
     trace.record(command === null ? "read" : "write", this.name, key);
-    return { client: this.name, key, command, floor: checker.history.floor };
+    return { client: this.name, key, command, highestSeenIndex: checker.history.highestSeenIndex };
   }
 
   /** Picks a random put or delete. No two are alike, so the checker can find each one in the log. */
   #drawChange(): KeyChange {
     if (this.#random.chance(0.9)) return this.#drawPut();
     // A delete has no value that identifies it, so each one uses a unique key.
-    const ownKey = this.#ownKey;
+    const ownKey = this.#keyToDelete;
     if (ownKey !== null) {
-      this.#ownKey = null;
+      this.#keyToDelete = null;
       return { kind: "delete", key: ownKey };
     }
-    const key = Buffer.from(this.#nextName(), "latin1");
-    this.#ownKey = key;
+    const key = Buffer.from(this.#nextUniqueText(), "latin1");
+    this.#keyToDelete = key;
     return { kind: "put", key, value: key };
   }
 
   #drawPut(): KeyChange {
-    const name = Buffer.from(this.#nextName(), "latin1");
-    const value = Buffer.concat([name, Buffer.alloc(this.#plan.valueBytes, "-")]);
+    const uniquePrefix = Buffer.from(this.#nextUniqueText(), "latin1");
+    const value = Buffer.concat([uniquePrefix, Buffer.alloc(this.#plan.valueBytes, "-")]);
     const key = this.#drawSharedKey();
     const readRevision = this.#readRevisions.get(Buffer.from(key).toString("latin1")) ?? 0;
     return { kind: "put", key, value, ifRevision: this.#random.chance(0.2) ? readRevision : null };
   }
 
-  #nextName(): string {
+  #nextUniqueText(): string {
     this.#writeCount++;
     return `${this.name}-${this.#writeCount}`;
   }
 
   #drawReadKey(): Uint8Array {
-    if (this.#ownKey !== null && this.#random.chance(0.2)) return this.#ownKey;
+    if (this.#keyToDelete !== null && this.#random.chance(0.2)) return this.#keyToDelete;
     return this.#drawSharedKey();
   }
 

@@ -9,7 +9,7 @@ import { simAddress } from "../network/sim-fabric.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
-const WATCHED = { key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") };
+const WATCHED_RANGE = { key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") };
 /**
  * The client opens several identical watches, so that a node sends one message to more than one
  * watch.
@@ -25,7 +25,7 @@ export class SimLibraryWatcher {
   readonly #random: SeededRandom;
   readonly #checkers: readonly WatchedChanges[];
   #clientCount = 0;
-  readonly #watches = new Map<WatchedChanges, Watch>();
+  readonly #watchesByChecker = new Map<WatchedChanges, Watch>();
   #client: QuorateClient | null = null;
 
   constructor(name: string, { cluster, streams, plan }: WatcherContext, random: SeededRandom) {
@@ -38,7 +38,7 @@ export class SimLibraryWatcher {
     const options = { prevKv: false, noPut: false, noDelete: false };
     this.#checkers = Array.from(
       { length: WATCH_COUNT },
-      () => new WatchedChanges(name, store, { ...WATCHED, ...options }),
+      () => new WatchedChanges(name, store, { ...WATCHED_RANGE, ...options }),
     );
   }
 
@@ -59,9 +59,9 @@ export class SimLibraryWatcher {
   }
 
   stop(): void {
-    for (const watch of this.#watches.values()) void watch.return();
+    for (const watch of this.#watchesByChecker.values()) void watch.return();
     void this.#client?.close();
-    this.#watches.clear();
+    this.#watchesByChecker.clear();
   }
 
   get isCaughtUp(): boolean {
@@ -95,8 +95,8 @@ export class SimLibraryWatcher {
   async #runWatch(client: QuorateClient, checker: WatchedChanges): Promise<void> {
     const { coverage, trace } = this.#cluster;
     const startRevision = checker.nextRevision;
-    const watch = client.watch({ prefix: WATCHED.key }, { startRevision });
-    this.#watches.set(checker, watch);
+    const watch = client.watch({ prefix: WATCHED_RANGE.key }, { startRevision });
+    this.#watchesByChecker.set(checker, watch);
     try {
       checker.opened(await watch.opened, 0);
       trace.record("watches", this.#name, checker.nextRevision);

@@ -12,11 +12,11 @@ const MEMBERS_MAX = 7;
 const SERVERS_MAX = 11;
 
 /** A change to request, and a check of its outcome. */
-interface Attempt {
+interface ChangeAttempt {
   readonly target: ConfigurationTarget | null;
-  readonly check?: (outcome: ChangeOutcome) => void;
+  readonly checkOutcome?: (outcome: ChangeOutcome) => void;
   /** The coverage counter to increment if the change is refused as invalid. */
-  readonly mark?: CoverageMark;
+  readonly invalidRefusalCounter?: CoverageMark;
 }
 
 /**
@@ -26,7 +26,7 @@ interface Attempt {
  */
 export class SimOperator {
   readonly #cluster: SimCluster;
-  readonly #gapMeanUs: number;
+  readonly #changeIntervalMeanUs: number;
   readonly #random: SeededRandom;
   readonly #addressRandom: SeededRandom;
   /**
@@ -37,28 +37,31 @@ export class SimOperator {
   readonly #initialMembers: ReadonlySet<NodeId>;
   #isActive = true;
 
-  constructor(cluster: SimCluster, gapMeanUs: number, random: SeededRandom) {
+  constructor(cluster: SimCluster, changeIntervalMeanUs: number, random: SeededRandom) {
     this.#cluster = cluster;
-    this.#gapMeanUs = gapMeanUs;
+    this.#changeIntervalMeanUs = changeIntervalMeanUs;
     this.#random = random;
     this.#addressRandom = random.fork("addresses");
     this.#initialMembers = new Set(cluster.nodes.map(({ id }) => id));
   }
 
   start(): void {
-    this.#cluster.scheduler.schedule(1 + this.#random.exponential(this.#gapMeanUs), () => {
-      if (!this.#isActive) return;
-      this.#change();
-      if (this.#random.chance(0.15)) this.#change();
-      this.start();
-    });
+    this.#cluster.scheduler.schedule(
+      1 + this.#random.exponential(this.#changeIntervalMeanUs),
+      () => {
+        if (!this.#isActive) return;
+        this.#requestRandomChange();
+        if (this.#random.chance(0.15)) this.#requestRandomChange();
+        this.start();
+      },
+    );
   }
 
   stop(): void {
     this.#isActive = false;
   }
 
-  #change(): void {
+  #requestRandomChange(): void {
     const leader = this.#cluster.leader();
     if (leader === null) return;
     const view = leader.view();
@@ -67,7 +70,10 @@ export class SimOperator {
       replaceLostMembers(this.#cluster);
       return;
     }
-    const { target, check, mark } = this.#drawAttempt(leader, view.configuration);
+    const { target, checkOutcome, invalidRefusalCounter } = this.#drawAttempt(
+      leader,
+      view.configuration,
+    );
     if (target === null) return;
     const recipient = this.#random.chance(0.9) ? leader : this.#random.pick(this.#cluster.nodes);
     const expectedIndex = this.#random.pick([
@@ -79,11 +85,13 @@ export class SimOperator {
     this.#cluster.trace.record("change", recipient.id, JSON.stringify(target));
     recipient.changeMembers(target, { expectedIndex, force }, (outcome) => {
       this.#cluster.trace.record("changed", recipient.id, outcome.kind);
-      check?.(outcome);
+      checkOutcome?.(outcome);
       if (outcome.kind !== "refused") return;
       const { coverage } = this.#cluster;
       coverage.add("changesRefused");
-      if (mark !== undefined && outcome.code === "invalid") coverage.add(mark);
+      if (invalidRefusalCounter !== undefined && outcome.code === "invalid") {
+        coverage.add(invalidRefusalCounter);
+      }
     });
   }
 
@@ -93,12 +101,12 @@ export class SimOperator {
     return members.some((id) => this.#cluster.node(id)?.isDataLostOrCorrupted === true);
   }
 
-  #drawAttempt(leader: SimNode, configuration: Configuration): Attempt {
+  #drawAttempt(leader: SimNode, configuration: Configuration): ChangeAttempt {
     const { voters, learners, staging } = configuration;
     const current = { voters, learners, staging, addresses: memberAddresses(configuration) };
     switch (this.#random.below(11)) {
       case 0:
-        return reuseRemovedId(current, this.#formerMember(configuration.retired));
+        return reuseRemovedId(current, this.#drawRemovedMember(configuration.retired));
       case 1:
         return addMalformedMember(current, this.#random.chance(0.5));
       default:
@@ -166,7 +174,7 @@ export class SimOperator {
     return { voters: newVoters, learners: keptLearners, staging: [], addresses };
   }
 
-  #formerMember(retired: readonly NodeId[]): MemberAddress | null {
+  #drawRemovedMember(retired: readonly NodeId[]): MemberAddress | null {
     if (retired.length === 0) return null;
     const id = this.#random.pick(retired);
     return { id, address: `${id}:7001` };
@@ -240,35 +248,46 @@ export function withLearner(
 }
 
 /** Reuses a removed id. If that is refused as invalid, the reason must name the id. */
-function reuseRemovedId(current: ConfigurationTarget, former: MemberAddress | null): Attempt {
-  if (former === null) return { target: null };
-  const check = (outcome: ChangeOutcome): void => {
+function reuseRemovedId(
+  current: ConfigurationTarget,
+  removedMember: MemberAddress | null,
+): ChangeAttempt {
+  if (removedMember === null) return { target: null };
+  const checkOutcome = (outcome: ChangeOutcome): void => {
     if (outcome.kind !== "refused" || outcome.code !== "invalid") return;
     requireInvariant(
-      outcome.reason.includes(former.id),
+      outcome.reason.includes(removedMember.id),
       "Configuration Safety",
-      () => `reusing ${former.id} was refused for the wrong reason: ${outcome.reason}`,
+      () => `reusing ${removedMember.id} was refused for the wrong reason: ${outcome.reason}`,
     );
   };
-  return { target: withLearner(current, former, true), check, mark: "formerMembersRefused" };
+  return {
+    target: withLearner(current, removedMember, true),
+    checkOutcome,
+    invalidRefusalCounter: "formerMembersRefused",
+  };
 }
 
 /**
  * Tries to add a member with a malformed id or address. The change must be refused, because the
  * resulting log entry could not be decoded.
  */
-function addMalformedMember(current: ConfigurationTarget, hasBadAddress: boolean): Attempt {
+function addMalformedMember(current: ConfigurationTarget, hasBadAddress: boolean): ChangeAttempt {
   const member = hasBadAddress
     ? { id: "n99", address: "n".repeat(1000) }
     : { id: "no id", address: "n99:7001" };
-  const check = (outcome: ChangeOutcome): void => {
+  const checkOutcome = (outcome: ChangeOutcome): void => {
     requireInvariant(
       outcome.kind !== "applied" && outcome.kind !== "unknown",
       "Configuration Safety",
       () => `adding the malformed member ${JSON.stringify(member)} had the outcome ${outcome.kind}`,
     );
   };
-  return { target: withLearner(current, member, true), check, mark: "unreadableMembersRefused" };
+  return {
+    target: withLearner(current, member, true),
+    checkOutcome,
+    invalidRefusalCounter: "unreadableMembersRefused",
+  };
 }
 
 /** An alias of the node's address. */

@@ -2,14 +2,14 @@ import { type Holding, RequestError } from "@quorate/client/lib";
 import { type PermitLedger, PERMITS_PREFIX } from "../checkers/permit-ledger.ts";
 import { resultOrError, type SimProgram } from "./sim-program.ts";
 
-const TASKS = 4;
+const TASK_COUNT = 4;
 const TTL_MS = 2000;
 const MEAN_HOLD_TIMES_MS = [0, 20, 100, 600] as const;
 /**
  * Semaphore limits to pick from. The rare 3 simulates a task that is configured differently from
  * the rest.
  */
-const LIMITS = [2, 2, 2, 2, 2, 2, 2, 3] as const;
+const SEMAPHORE_LIMITS = [2, 2, 2, 2, 2, 2, 2, 3] as const;
 const EVICTION_CHANCE = 0.05;
 
 /**
@@ -21,7 +21,7 @@ export class SimPermitUser {
   /** How many times its tasks have acquired a permit or the lock. */
   turns = 0;
   readonly #currentLedger: () => PermitLedger;
-  readonly #stop = new AbortController();
+  readonly #stopController = new AbortController();
 
   /**
    * `ledger` returns the {@link PermitLedger}, which tracks and checks who holds permits. It is a
@@ -31,21 +31,21 @@ export class SimPermitUser {
     this.program = program;
     this.#currentLedger = ledger;
     program.run(async () => {
-      await Promise.all(Array.from({ length: TASKS }, () => this.#runTask()));
+      await Promise.all(Array.from({ length: TASK_COUNT }, () => this.#runTask()));
       await program.client.close();
     });
   }
 
   stop(): void {
-    this.#stop.abort();
+    this.#stopController.abort();
   }
 
   async #runTask(): Promise<void> {
     const { random, world, name } = this.program;
-    while (!this.#stop.signal.aborted) {
+    while (!this.#stopController.signal.aborted) {
       const outcome = await resultOrError(this.#acquireAndRelease());
       if (outcome instanceof RequestError) world.trace.record("no permit", name, outcome.code);
-      if (random.chance(EVICTION_CHANCE)) await this.#evict();
+      if (random.chance(EVICTION_CHANCE)) await this.#evictContender();
       await this.program.sleep(random.exponential(400));
     }
   }
@@ -54,8 +54,8 @@ export class SimPermitUser {
     const { client, random } = this.program;
     const ledger = this.#currentLedger();
     const work = (holding: Holding): Promise<void> => this.#hold(ledger, holding);
-    const options = { ttlMs: TTL_MS, signal: this.#stop.signal };
-    const semaphore = client.semaphore(`${PERMITS_PREFIX}pool`, random.pick(LIMITS));
+    const options = { ttlMs: TTL_MS, signal: this.#stopController.signal };
+    const semaphore = client.semaphore(`${PERMITS_PREFIX}pool`, random.pick(SEMAPHORE_LIMITS));
     const lockName = `${PERMITS_PREFIX}lock`;
     const held = await random.pick<() => Promise<(Holding & AsyncDisposable) | null | void>>([
       () => semaphore.acquire(options),
@@ -80,7 +80,7 @@ export class SimPermitUser {
   }
 
   /** Deletes the key of a holder or a waiter, as an operator might. */
-  async #evict(): Promise<void> {
+  async #evictContender(): Promise<void> {
     const { client, random } = this.program;
     const ledger = this.#currentLedger();
     if (ledger.keys.length === 0) return;

@@ -52,8 +52,8 @@ export class SimProgram {
 
   /** Runs `work` in this process. If it rejects, the simulation fails. */
   run(work: () => Promise<unknown>): void {
-    const failed = (error: unknown): void => this.world.promises.fail(error);
-    this.process.deliver(() => void work().catch(failed));
+    const failSimulation = (error: unknown): void => this.world.promises.fail(error);
+    this.process.deliver(() => void work().catch(failSimulation));
   }
 
   sleep(durationMs: number): Promise<void> {
@@ -61,12 +61,12 @@ export class SimProgram {
   }
 
   /**
-   * Pauses the process until the returned function is called. If `isSuspended` is true, the machine
-   * and its clock stop too.
+   * Pauses the process until the returned function is called. If `suspendsMachine` is true, the
+   * machine and its clock stop too.
    */
-  pause(isSuspended = false): () => void {
-    this.world.trace.record("pause", this.name, isSuspended ? 1 : 0);
-    this.process.pause(isSuspended);
+  pause(suspendsMachine = false): () => void {
+    this.world.trace.record("pause", this.name, suspendsMachine ? 1 : 0);
+    this.process.pause(suspendsMachine);
     return () => {
       this.world.trace.record("resume", this.name, 0);
       this.process.resume();
@@ -74,19 +74,19 @@ export class SimProgram {
   }
 
   /** Makes every event loop iteration take `blockMs`, until the returned function is called. */
-  blockLoop(blockMs: number): () => void {
+  blockEventLoop(blockMs: number): () => void {
     const { scheduler, trace } = this.world;
     trace.record("busy", this.name, blockMs);
     let isBusy = true;
-    const turn = (): void => {
+    const resumeThenBlock = (): void => {
       this.process.resume();
       scheduler.schedule(1, () => {
         if (!isBusy) return;
         this.process.pause();
-        scheduler.schedule(blockMs * 1000, turn);
+        scheduler.schedule(blockMs * 1000, resumeThenBlock);
       });
     };
-    turn();
+    resumeThenBlock();
     return () => {
       isBusy = false;
       this.process.resume();

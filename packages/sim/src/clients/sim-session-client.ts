@@ -5,13 +5,13 @@ import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { ProposalOutcome } from "@quorate/node/internal/driver/driver-outcomes";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import { indexAt } from "@quorate/node/internal/model/checkers/change-position";
+import { entryIndexOfPosition } from "@quorate/node/internal/model/checkers/change-position";
 import { StoreWorkload } from "./store-workload.ts";
 
 const LATENCY_MEAN_US = 200;
 const RETRY_MEAN_US = 30_000;
 /** The shortest TTL that the store allows, so that idle clients lose their session. */
-const TTL_MS = 1000;
+const SESSION_TTL_MS = 1000;
 const LATE_RESEND_MEAN_US = 300_000;
 /** Maximum number of changes in flight: far fewer than a session allows. */
 const IN_FLIGHT_MAX = 4;
@@ -30,8 +30,8 @@ interface Change {
    * The highest log index that any client had seen when this change was first sent. It is a lower
    * bound on the change's own index.
    */
-  readonly floor: number;
-  isOver: boolean;
+  readonly highestSeenIndex: number;
+  isFinished: boolean;
 }
 
 /**
@@ -53,7 +53,7 @@ export class SimSessionClient {
   #sessionId: number | null = null;
   #serial = 0;
   /** The session's serials that have no reply yet. */
-  readonly #unanswered = new Set<number>();
+  readonly #unansweredSerials = new Set<number>();
   #idleUntilUs = 0;
 
   constructor(name: string, cluster: SimCluster, plan: SimulationPlan, random: SeededRandom) {
@@ -68,42 +68,42 @@ export class SimSessionClient {
   }
 
   start(): void {
-    this.#openLater(this.#plan.thinkTimeMeanUs);
+    this.#openSessionLater(this.#plan.thinkTimeMeanUs);
   }
 
   stop(): void {
     this.#isActive = false;
   }
 
-  #openLater(meanUs: number): void {
-    this.#after(meanUs, () => {
-      if (this.#isActive) this.#open();
+  #openSessionLater(meanUs: number): void {
+    this.#afterRandomDelay(meanUs, () => {
+      if (this.#isActive) this.#openSession();
     });
   }
 
   /** Sends one change after another, for as long as the session lasts. */
   #scheduleChange(sessionId: number): void {
-    this.#after(this.#plan.thinkTimeMeanUs, () => {
+    this.#afterRandomDelay(this.#plan.thinkTimeMeanUs, () => {
       if (!this.#isActive || this.#sessionId !== sessionId) return;
       const isIdle = this.#cluster.scheduler.nowUs < this.#idleUntilUs;
-      const isTooFarAhead = this.#serial - Math.min(...this.#unanswered) >= SERIAL_GAP_MAX;
+      const isTooFarAhead = this.#serial - Math.min(...this.#unansweredSerials) >= SERIAL_GAP_MAX;
       if (isIdle || isTooFarAhead) this.#scheduleChange(sessionId);
       else this.#startChange(sessionId);
     });
   }
 
-  #open(): void {
-    let isOver = false;
+  #openSession(): void {
+    let isFinished = false;
     const finish = (sessionId: number | null): void => {
-      if (isOver) return;
-      isOver = true;
-      if (sessionId === null) this.#openLater(RETRY_MEAN_US);
-      else this.#opened(sessionId);
+      if (isFinished) return;
+      isFinished = true;
+      if (sessionId === null) this.#openSessionLater(RETRY_MEAN_US);
+      else this.#onSessionOpened(sessionId);
     };
-    this.#after(this.#plan.requestTimeoutUs, () => finish(null));
+    this.#afterRandomDelay(this.#plan.requestTimeoutUs, () => finish(null));
     const node = this.#random.pick(this.#cluster.nodes);
     this.#cluster.trace.record("open", node.id, this.#name);
-    node.proposeInSession({ kind: "openSession", ttlMs: TTL_MS }, null, (outcome) => {
+    node.proposeInSession({ kind: "openSession", ttlMs: SESSION_TTL_MS }, null, (outcome) => {
       if (outcome.kind !== "applied" || outcome.result.kind !== "sessionOpened") {
         finish(null);
         return;
@@ -113,40 +113,40 @@ export class SimSessionClient {
     });
   }
 
-  #opened(sessionId: number): void {
+  #onSessionOpened(sessionId: number): void {
     this.#sessionId = sessionId;
     this.#serial = 0;
-    this.#unanswered.clear();
+    this.#unansweredSerials.clear();
     for (let slot = 0; slot < this.#concurrency; slot++) this.#scheduleChange(sessionId);
   }
 
   #startChange(sessionId: number): void {
     const serial = ++this.#serial;
-    this.#unanswered.add(serial);
-    const ackedBelow = Math.min(...this.#unanswered);
+    this.#unansweredSerials.add(serial);
+    const ackedBelow = Math.min(...this.#unansweredSerials);
     const change: Change = {
-      command: this.#drawCommand(sessionId),
+      command: this.#randomCommand(sessionId),
       session: { sessionId, serial, ackedBelow },
-      floor: this.#cluster.checker.history.floor,
-      isOver: false,
+      highestSeenIndex: this.#cluster.checker.history.highestSeenIndex,
+      isFinished: false,
     };
     this.#send(change);
     if (this.#random.chance(0.2)) this.#send(change);
-    this.#retryLater(change, this.#plan.requestTimeoutUs);
+    this.#retryWhilePending(change, this.#plan.requestTimeoutUs);
   }
 
-  #retryLater(change: Change, meanUs: number): void {
-    this.#after(meanUs, () => {
+  #retryWhilePending(change: Change, meanUs: number): void {
+    this.#afterRandomDelay(meanUs, () => {
       if (!this.#isPending(change)) return;
       this.#send(change);
-      this.#retryLater(change, RETRY_MEAN_US * 4);
+      this.#retryWhilePending(change, RETRY_MEAN_US * 4);
     });
   }
 
   #send(change: Change): void {
     const node = this.#random.pick(this.#cluster.nodes);
     this.#cluster.trace.record("change key", node.id, this.#name);
-    this.#after(LATENCY_MEAN_US, () => {
+    this.#afterRandomDelay(LATENCY_MEAN_US, () => {
       node.proposeInSession(change.command, change.session, (outcome) => {
         this.#handleOutcome(change, outcome);
       });
@@ -155,7 +155,7 @@ export class SimSessionClient {
 
   #handleOutcome(change: Change, outcome: ProposalOutcome<KvResult>): void {
     if (outcome.kind !== "applied") {
-      if (!change.isOver && outcome.kind === "notApplied") this.#sendAgain(change);
+      if (!change.isFinished && outcome.kind === "notApplied") this.#maybeResendOnce(change);
       return;
     }
     const { result, index } = outcome;
@@ -163,65 +163,68 @@ export class SimSessionClient {
     const { sessionId, serial } = change.session;
     if (result.kind === "sessionExpired") {
       coverage.add("sessionsExpired");
-      this.#expired(change);
+      this.#onSessionExpired(change);
     } else if ("at" in result || result.kind === "refusal") {
-      if (indexAt(checker.history.sessions.effectIndexOf(sessionId, serial) ?? 0) !== index) {
+      if (
+        entryIndexOfPosition(checker.history.sessions.effectIndexOf(sessionId, serial) ?? 0) !==
+        index
+      ) {
         coverage.add("duplicatesAnswered");
         if (result.kind === "txnAnswer") coverage.add("transactionsRepeated");
       }
       checker.history.sessionChangeAcknowledged(
-        { sessionId, serial, highestSeenIndex: change.floor },
+        { sessionId, serial, highestSeenIndex: change.highestSeenIndex },
         index,
         result,
       );
-      if (serial < Math.max(...this.#unanswered)) coverage.add("answersOutOfTurn");
+      if (serial < Math.max(...this.#unansweredSerials)) coverage.add("answersOutOfTurn");
       this.#finish(change);
     }
   }
 
   /** The session has expired, so all of its pending changes are abandoned. */
-  #expired(change: Change): void {
-    change.isOver = true;
+  #onSessionExpired(change: Change): void {
+    change.isFinished = true;
     if (this.#sessionId !== change.session.sessionId) return;
     this.#sessionId = null;
-    this.#openLater(this.#plan.thinkTimeMeanUs);
+    this.#openSessionLater(this.#plan.thinkTimeMeanUs);
   }
 
-  #sendAgain(change: Change): void {
-    this.#after(RETRY_MEAN_US, () => {
+  #maybeResendOnce(change: Change): void {
+    this.#afterRandomDelay(RETRY_MEAN_US, () => {
       if (this.#isPending(change) && this.#random.chance(0.5)) this.#send(change);
     });
   }
 
-  #isPending({ isOver, session }: Change): boolean {
-    return !isOver && this.#isActive && this.#sessionId === session.sessionId;
+  #isPending({ isFinished, session }: Change): boolean {
+    return !isFinished && this.#isActive && this.#sessionId === session.sessionId;
   }
 
   #finish(change: Change): void {
-    if (change.isOver) return;
-    change.isOver = true;
+    if (change.isFinished) return;
+    change.isFinished = true;
     const { sessionId, serial } = change.session;
-    if (this.#sessionId === sessionId) this.#unanswered.delete(serial);
+    if (this.#sessionId === sessionId) this.#unansweredSerials.delete(serial);
     if (this.#random.chance(0.3)) {
-      this.#after(LATE_RESEND_MEAN_US, () => {
+      this.#afterRandomDelay(LATE_RESEND_MEAN_US, () => {
         if (this.#isActive) this.#send(change);
       });
     }
     if (this.#random.chance(0.03)) {
-      this.#idleUntilUs = this.#cluster.scheduler.nowUs + 2 * TTL_MS * 1000;
+      this.#idleUntilUs = this.#cluster.scheduler.nowUs + 2 * SESSION_TTL_MS * 1000;
     }
     this.#scheduleChange(sessionId);
   }
 
-  #drawCommand(sessionId: number): KeyChange | StoreChange {
-    if (this.#usesStoreFeatures) return this.#workload.change();
+  #randomCommand(sessionId: number): KeyChange | StoreChange {
+    if (this.#usesStoreFeatures) return this.#workload.randomWrite();
     const key = Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
     if (this.#random.chance(0.2)) return { kind: "delete", key };
     const text = `${this.#name}-${sessionId}-${this.#serial}`;
     return { kind: "put", key, value: Buffer.from(text, "latin1") };
   }
 
-  #after(meanUs: number, action: () => void): void {
+  #afterRandomDelay(meanUs: number, action: () => void): void {
     this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), action);
   }
 }

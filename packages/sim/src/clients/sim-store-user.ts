@@ -31,7 +31,7 @@ export class SimStoreUser {
   }
 
   start(): void {
-    this.#after(this.#plan.thinkTimeMeanUs, () => {
+    this.#afterRandomDelay(this.#plan.thinkTimeMeanUs, () => {
       if (!this.#isActive) return;
       // Usually pick the leader, which writes need. Any node can serve range reads.
       const leader = this.#cluster.leader();
@@ -39,8 +39,8 @@ export class SimStoreUser {
       this.#target = usesLeader ? leader : this.#random.pick(this.#cluster.nodes);
       const roll = this.#random.below(10);
       if (roll < 5) this.#read();
-      else if (roll < 8) this.#change(this.#workload.sessionlessChange());
-      else this.#change(this.#workload.keepAlive());
+      else if (roll < 8) this.#proposeChange(this.#workload.randomSessionlessWrite());
+      else this.#proposeChange(this.#workload.randomKeepAlive());
       this.start();
     });
   }
@@ -49,11 +49,11 @@ export class SimStoreUser {
     this.#isActive = false;
   }
 
-  #change(command: KvCommand): void {
+  #proposeChange(command: KvCommand): void {
     const { checker, coverage, trace } = this.#cluster;
-    const { floor } = checker.history;
+    const { highestSeenIndex } = checker.history;
     trace.record(command.kind, this.#target.id, this.#name);
-    this.#after(LATENCY_MEAN_US, () => {
+    this.#afterRandomDelay(LATENCY_MEAN_US, () => {
       this.#target.proposeInSession(command, null, (outcome) => {
         if (outcome.kind !== "applied") return;
         const { result, index } = outcome;
@@ -61,21 +61,21 @@ export class SimStoreUser {
         if (result.kind === "refusal") coverage.add("storeChangesRefused");
         const hasFailedCompare = result.kind === "txnAnswer" && !result.answer.succeeded;
         if (hasFailedCompare) coverage.add("transactionsUnmet");
-        checker.history.replyReceived(this.#name, floor, index);
+        checker.history.replyReceived(this.#name, highestSeenIndex, index);
       });
     });
   }
 
   #read(): void {
     const { checker, coverage, trace } = this.#cluster;
-    const { floor, store } = checker.history;
+    const { highestSeenIndex, store } = checker.history;
     // Request no sorting or limit: clients sort a paged range themselves.
     const noSortOrLimit = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
-    const selection = { ...this.#workload.selection(), ...noSortOrLimit };
+    const selection = { ...this.#workload.randomRangeSelection(), ...noSortOrLimit };
     trace.record("range", this.#target.id, this.#name);
-    this.#after(LATENCY_MEAN_US, () => {
+    this.#afterRandomDelay(LATENCY_MEAN_US, () => {
       this.#target.readRange(selection, (answer, appliedIndex) => {
-        checker.history.replyReceived(this.#name, floor, appliedIndex);
+        checker.history.replyReceived(this.#name, highestSeenIndex, appliedIndex);
         const { revision, compactRevision } = store.model.stateAt(appliedIndex);
         const readRevision = selection.revision === 0 ? revision : selection.revision;
         store.checkRangeRefusal(this.#name, readRevision, { revision, compactRevision }, answer);
@@ -85,12 +85,12 @@ export class SimStoreUser {
         }
         if (readRevision < revision) coverage.add("rangesOfThePast");
         const { kvs, count } = answer;
-        store.rangeAnswered(this.#name, selection, readRevision, { kvs, count });
+        store.checkRangeReply(this.#name, selection, readRevision, { kvs, count });
       });
     });
   }
 
-  #after(meanUs: number, action: () => void): void {
+  #afterRandomDelay(meanUs: number, action: () => void): void {
     this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), action);
   }
 }

@@ -11,12 +11,12 @@ import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
-const RESUBSCRIBE_MEAN_US = 100_000;
+const RESUBSCRIBE_DELAY_MEAN_US = 100_000;
 /** Mean time until the subscriber cancels its subscription. */
-const SUBSCRIPTION_MEAN_US = 700_000;
+const SUBSCRIPTION_LIFETIME_MEAN_US = 700_000;
 /** Choices for the number of past events that a subscription requests. */
-const BACKLOGS = [0, 0, 5] as const;
-const APPLIED_WITHIN_US = 2_000_000;
+const EVENT_BACKLOG_SIZES = [0, 0, 5] as const;
+const APPLY_TIMEOUT_US = 2_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
 
 /**
@@ -43,7 +43,7 @@ export class SimSubscriber {
    * Sequence number of the last event that was received or reported lost. Null if unknown, as after
    * the node restarts.
    */
-  #sequence: number | null = null;
+  #lastEventSequence: number | null = null;
   /** True until the stream delivers its first message, which must be a full state. */
   #awaitsInitialState = true;
 
@@ -80,7 +80,7 @@ export class SimSubscriber {
     this.#cluster.leader()?.propose(encodeCommand(command), () => undefined);
     // A timeout here is not a failure, because a removed node never receives the write.
     const isApplied = (): boolean => (this.#node.appliedState()?.lastApplied ?? 0) > appliedBefore;
-    await this.#cluster.runUntil(isApplied, APPLIED_WITHIN_US);
+    await this.#cluster.runUntil(isApplied, APPLY_TIMEOUT_US);
     await this.#waitForMatch();
     this.#isActive = false;
     this.#process.deliver(() => {
@@ -118,11 +118,11 @@ export class SimSubscriber {
     const resume = this.#subscription?.resume ?? null;
     this.#awaitsInitialState = true;
     // Without a resume position, the stream starts with the next event.
-    this.#sequence = resume?.sequence ?? null;
-    let isOver = false;
-    const whileOpen = (handle: () => void): void => {
+    this.#lastEventSequence = resume?.sequence ?? null;
+    let hasStreamEnded = false;
+    const assertOpenAndRun = (handle: () => void): void => {
       requireInvariant(
-        !isOver,
+        !hasStreamEnded,
         "Wire Sanity",
         () => "a stream delivered a message after it had ended",
       );
@@ -131,35 +131,35 @@ export class SimSubscriber {
     this.#subscription = this.#client.subscribe(
       simAddress(this.#node.id),
       {
-        onState: (status) => whileOpen(() => this.#onState(status, resume?.bootId ?? null)),
-        onDelta: (changed) => whileOpen(() => this.#onDelta(changed)),
-        onEvents: (events) => whileOpen(() => this.#onEvents(events)),
-        onTick: () => whileOpen(() => undefined),
+        onState: (status) => assertOpenAndRun(() => this.#onState(status, resume?.bootId ?? null)),
+        onDelta: (changed) => assertOpenAndRun(() => this.#onDelta(changed)),
+        onEvents: (events) => assertOpenAndRun(() => this.#onEvents(events)),
+        onTick: () => assertOpenAndRun(() => undefined),
         onGap: (lost) => {
-          whileOpen(() => {
-            if (this.#sequence !== null) this.#sequence += lost;
+          assertOpenAndRun(() => {
+            if (this.#lastEventSequence !== null) this.#lastEventSequence += lost;
           });
         },
         onDisconnect: () => {
-          whileOpen(() => {
-            isOver = true;
+          assertOpenAndRun(() => {
+            hasStreamEnded = true;
             this.#subscribeLater();
           });
         },
       },
-      { resume, eventBacklogMax: this.#random.pick(BACKLOGS) },
+      { resume, eventBacklogMax: this.#random.pick(EVENT_BACKLOG_SIZES) },
     );
     const subscription = this.#subscription;
-    this.#process.after(this.#random.exponential(SUBSCRIPTION_MEAN_US) / 1000, () => {
-      if (isOver || this.#staysSubscribed) return;
-      isOver = true;
+    this.#process.after(this.#random.exponential(SUBSCRIPTION_LIFETIME_MEAN_US) / 1000, () => {
+      if (hasStreamEnded || this.#staysSubscribed) return;
+      hasStreamEnded = true;
       subscription.cancel();
       this.#subscribeLater();
     });
   }
 
   #subscribeLater(): void {
-    const afterMs = (1 + this.#random.exponential(RESUBSCRIBE_MEAN_US)) / 1000;
+    const afterMs = (1 + this.#random.exponential(RESUBSCRIBE_DELAY_MEAN_US)) / 1000;
     this.#process.after(afterMs, () => {
       if (this.#isActive) this.#subscribe();
     });
@@ -167,8 +167,8 @@ export class SimSubscriber {
 
   #onState(status: NodeStatus, resumedBootId: string | null): void {
     // A restarted node numbers its events from the beginning.
-    if (this.#awaitsInitialState && status.bootId !== resumedBootId) this.#sequence = null;
-    if (this.#awaitsInitialState && this.#sequence !== null) {
+    if (this.#awaitsInitialState && status.bootId !== resumedBootId) this.#lastEventSequence = null;
+    if (this.#awaitsInitialState && this.#lastEventSequence !== null) {
       this.#cluster.coverage.add("streamsFollowedOn");
     }
     this.#awaitsInitialState = false;
@@ -176,26 +176,26 @@ export class SimSubscriber {
   }
 
   #onDelta(changed: Partial<NodeStatus>): void {
-    this.#requireState();
+    this.#requireInitialStateReceived();
     if (this.#status !== null) this.#status = { ...this.#status, ...changed };
   }
 
   #onEvents(events: readonly NodeEvent[]): void {
-    this.#requireState();
+    this.#requireInitialStateReceived();
     for (const { sequence } of events) {
-      const previousSequence = this.#sequence;
+      const previousSequence = this.#lastEventSequence;
       requireInvariant(
         previousSequence === null || sequence === previousSequence + 1,
         "Wire Sanity",
         () =>
           `a subscriber of ${this.#node.id} got event ${sequence} after ${previousSequence ?? 0}`,
       );
-      this.#sequence = sequence;
+      this.#lastEventSequence = sequence;
     }
     this.#cluster.coverage.add("eventsFollowed", events.length);
   }
 
-  #requireState(): void {
+  #requireInitialStateReceived(): void {
     requireInvariant(
       !this.#awaitsInitialState,
       "Wire Sanity",

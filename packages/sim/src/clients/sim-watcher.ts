@@ -24,9 +24,9 @@ export class SimWatcher {
   readonly #cluster: SimCluster;
   readonly #random: SeededRandom;
   readonly #filter: Omit<WatchRequest, "type" | "requestId" | "startRevision" | "minRevision">;
-  readonly #readMeanUs: number;
-  readonly #changes: WatchedChanges;
-  #isActive = true;
+  readonly #meanReadTimeUs: number;
+  readonly #deliveryChecker: WatchedChanges;
+  #isSwitchingNodes = true;
   #watch: SimWatch | null = null;
   /** The latest revision that this watcher has received. */
   #seenRevision = 0;
@@ -36,61 +36,63 @@ export class SimWatcher {
     this.#cluster = cluster;
     this.#random = random;
     const { store } = cluster.checker.history;
-    this.#filter = new StoreWorkload(random.fork("store"), store.model, plan).watchFilter();
-    this.#readMeanUs = random.pick(MEAN_READ_TIMES_US);
-    this.#changes = new WatchedChanges(name, store, this.#filter);
+    this.#filter = new StoreWorkload(random.fork("store"), store.model, plan).randomWatchFilter();
+    this.#meanReadTimeUs = random.pick(MEAN_READ_TIMES_US);
+    this.#deliveryChecker = new WatchedChanges(name, store, this.#filter);
   }
 
   start(): void {
     // Any node, even one that is down or cut off.
     this.#open(this.#random.pick(this.#cluster.nodes));
     this.#cluster.scheduler.schedule(1 + this.#random.exponential(MEAN_TIME_PER_NODE_US), () => {
-      if (this.#isActive) this.start();
+      if (this.#isSwitchingNodes) this.start();
     });
   }
 
   /** Moves the watch to the leader, and stops switching nodes. */
   settle(): void {
-    this.#isActive = false;
+    this.#isSwitchingNodes = false;
     const leader = this.#cluster.leader();
     if (leader !== null) this.#open(leader);
   }
 
   stop(): void {
-    this.#isActive = false;
+    this.#isSwitchingNodes = false;
     this.#watch?.close();
     this.#watch = null;
   }
 
   /** Whether it has received every matching change. */
   get isCaughtUp(): boolean {
-    return this.#changes.hasDeliveredUpTo(this.#cluster.checker.history.store.model.revision);
+    return this.#deliveryChecker.hasDeliveredUpTo(
+      this.#cluster.checker.history.store.model.revision,
+    );
   }
 
   #open(target: SimNode): void {
     this.#watch?.close();
     const { trace, coverage } = this.#cluster;
-    const startRevision = this.#changes.nextRevision;
+    const startRevision = this.#deliveryChecker.nextRevision;
     const minRevision = this.#seenRevision;
     trace.record("watch", target.id, this.#name, startRevision);
     const request = { type: "Watch", requestId: 1, startRevision, minRevision } as const;
     const watch = target.watch({ ...request, ...this.#filter }, () =>
-      this.#random.exponential(this.#readMeanUs),
+      this.#random.exponential(this.#meanReadTimeUs),
     );
     this.#watch = watch;
     if (watch === null) return;
     watch.onOpened = (firstRevision) => {
-      this.#changes.opened(firstRevision, minRevision);
+      this.#deliveryChecker.opened(firstRevision, minRevision);
       if (startRevision > 0) coverage.add("watchesResumed");
     };
     watch.onMessage = (message, compactRevision) => {
-      this.#changes.received(message, compactRevision);
+      this.#deliveryChecker.received(message, compactRevision);
       this.#seenRevision = Math.max(this.#seenRevision, message.revision);
       coverage.add("changesWatched", message.events.length);
     };
     watch.onCompacted = (compactRevision) => {
       coverage.add("watchesCompacted");
-      this.#changes.compacted(compactRevision);
+      this.#deliveryChecker.compacted(compactRevision);
       this.#open(target);
     };
   }

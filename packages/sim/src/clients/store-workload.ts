@@ -17,7 +17,7 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { WatchFilter } from "../checkers/watched-changes.ts";
 import { RequestGenerator } from "../requests/request-generator.ts";
 import type { RequestLimits, StoreView } from "../requests/request-parts.ts";
-import { textOf } from "@quorate/node/internal/model/store/model-store";
+import { toByteText } from "@quorate/node/internal/model/store/model-store";
 import type { StoreModel } from "@quorate/node/internal/model/store/store-model";
 
 /**
@@ -30,7 +30,7 @@ export const SMALL_LIMITS: RequestLimits = {
   operations: 12,
   leaseTtlMs: 4000,
 };
-const STORE_CHANGES = ["Txn", "Compact", "LeaseGrant", "LeaseRevoke"] as const;
+const SESSIONLESS_WRITE_TYPES = ["Txn", "Compact", "LeaseGrant", "LeaseRevoke"] as const;
 
 /**
  * Generates random store requests for simulated clients that call a node directly, without a
@@ -53,8 +53,8 @@ export class StoreWorkload {
   }
 
   /** A random write command of any kind. It has no client session yet; the caller adds its own. */
-  change(): KeyChange | StoreChange {
-    return this.#drawCommand(["Put", "Delete", ...STORE_CHANGES]);
+  randomWrite(): KeyChange | StoreChange {
+    return this.#generateCommand(["Put", "Delete", ...SESSIONLESS_WRITE_TYPES]);
   }
 
   /**
@@ -62,16 +62,16 @@ export class StoreWorkload {
    * Without a session, the checkers can identify a put or delete only by its contents, and the
    * generator may produce the same contents twice.
    */
-  sessionlessChange(): KeyChange | StoreChange {
-    return this.#drawCommand(STORE_CHANGES);
+  randomSessionlessWrite(): KeyChange | StoreChange {
+    return this.#generateCommand(SESSIONLESS_WRITE_TYPES);
   }
 
-  keepAlive(): KvCommand {
+  randomKeepAlive(): KvCommand {
     const { leaseId } = this.#generator.oneOf(["LeaseKeepAlive"]);
     return { kind: "leaseKeepAlive", leaseIds: [leaseId] };
   }
 
-  selection(): RangeSelection {
+  randomRangeSelection(): RangeSelection {
     const {
       wantsPacked: _packed,
       countsRest: _counts,
@@ -80,7 +80,7 @@ export class StoreWorkload {
     return selection;
   }
 
-  watchFilter(): WatchFilter {
+  randomWatchFilter(): WatchFilter {
     const { key, rangeEnd, prevKv, noPut, noDelete } = this.#generateWithNonEmptyKey("Watch");
     return { key, rangeEnd, prevKv, noPut, noDelete };
   }
@@ -89,7 +89,7 @@ export class StoreWorkload {
    * Generates a command that is either valid or a malformed transaction. The latter tests that
    * every member's state machine rejects it.
    */
-  #drawCommand(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
+  #generateCommand(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
     for (;;) {
       const request = { ...this.#generator.oneOf(types), session: null };
       const isMalformed =
@@ -100,7 +100,7 @@ export class StoreWorkload {
   }
 
   /** A request for the first page of the change history. */
-  history(): ChangeSelection {
+  randomHistorySelection(): ChangeSelection {
     return { ...this.#generateWithNonEmptyKey("History"), cursor: null };
   }
 
@@ -121,7 +121,7 @@ export function createStoreView(model: StoreModel): StoreView {
       return model.compactRevision;
     },
     recordOf: (key) => {
-      const found = model.find(textOf(key), model.revision);
+      const found = model.find(toByteText(key), model.revision);
       return found === null ? null : { ...found, value: Buffer.from(found.value, "latin1") };
     },
   };

@@ -5,21 +5,21 @@
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
-import type { CopySite } from "./copy-site.ts";
-import { installImage } from "./copy-site.ts";
+import type { CopiedDiskSite } from "./copied-disk-site.ts";
+import { installImage } from "./copied-disk-site.ts";
 import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
 /**
  * Long enough for every peer to record a restarted node's boot number, which counts how often the
  * node has started.
  */
-export const SETTLE_MS = 2500;
+export const BOOT_NUMBER_SETTLE_MS = 2500;
 
 /**
  * Moves a member and its disk to another machine. Sometimes the old machine loses power, which
  * leaves its connections half open.
  */
-export async function move(site: CopySite): Promise<void> {
+export async function move(site: CopiedDiskSite): Promise<void> {
   const { random, members } = site;
   const from = random.pick(members);
   const to = site.addMachineLike(from);
@@ -34,16 +34,16 @@ export async function move(site: CopySite): Promise<void> {
 }
 
 /** A copy of a running member starts on another machine. The original must remain the member. */
-export async function clone(site: CopySite): Promise<void> {
+export async function clone(site: CopiedDiskSite): Promise<void> {
   const { random } = site;
   const original = random.pick(site.members);
   const peers = site.peersOf(original);
-  const image = original.data.copy();
+  const diskImage = original.data.copy();
   // Only sometimes write after taking the copy. Without writes, the clone is harder to detect: its
   // log is as complete as the original's, and its boot number may even be higher.
-  if (random.chance(0.4)) await site.write(random.between(1, 12));
-  if (random.chance(0.3)) await restartAll(site, [original]);
-  advanceBootNumber(image, random.pick([0, 0, 5]));
+  if (random.chance(0.4)) await site.writeNewKeys(random.between(1, 12));
+  if (random.chance(0.3)) await restartOneByOne(site, [original]);
+  advanceBootNumber(diskImage, random.pick([0, 0, 5]));
 
   // Sometimes cut one peer off from the original. That peer cannot see that the member is already
   // running, so it has no reason to refuse the clone.
@@ -51,8 +51,8 @@ export async function clone(site: CopySite): Promise<void> {
   const heal = site.partition(original, disconnectedPeers);
   for (const peer of disconnectedPeers) await site.restart(peer);
   const copy = site.addMachineLike(original);
-  installImage(copy, image);
-  const allowParticipation = site.forbidParticipation(copy, image);
+  installImage(copy, diskImage);
+  const allowParticipation = site.monitorNonParticipation(copy, diskImage);
   copy.start();
   await site.untilRefused(copy);
   heal();
@@ -70,7 +70,7 @@ export async function clone(site: CopySite): Promise<void> {
  * A member's disk is reverted while a peer that saw its newer state is running. The disk is then
  * wiped, and the member rejoins.
  */
-export async function revert(site: CopySite): Promise<void> {
+export async function revert(site: CopiedDiskSite): Promise<void> {
   const { random, testbed } = site;
   const victim = random.pick(site.members);
   const peers = site.peersOf(victim);
@@ -78,17 +78,17 @@ export async function revert(site: CopySite): Promise<void> {
   // victim's vote.
   const lagging = random.pick(peers.filter((peer) => peer !== site.leadingHost));
   const upToDatePeers = peers.filter((peer) => peer !== lagging);
-  const image = victim.data.copy();
-  if (random.chance(0.2)) await restartAll(site, [victim]);
+  const diskImage = victim.data.copy();
+  if (random.chance(0.2)) await restartOneByOne(site, [victim]);
   const healVictim = site.partition(lagging, [victim]);
   const healOthers = site.partition(lagging, upToDatePeers);
-  await site.write(random.between(1, 12));
+  await site.writeNewKeys(random.between(1, 12));
 
   victim.crash(random.chance(0.7));
-  installImage(victim, image);
+  installImage(victim, diskImage);
   healVictim();
   await testbed.runFor(random.pick([0, 1000, 1000, 6000]));
-  const allowParticipation = site.forbidParticipation(victim, image);
+  const allowParticipation = site.monitorNonParticipation(victim, diskImage);
   // Usually cut the victim off briefly from the peers that can detect the revert. Their replies
   // then arrive late, but before the victim's connection attempts time out.
   testbed.after(random.pick([0, 550, 550, 550]), site.partition(victim, upToDatePeers));
@@ -97,8 +97,8 @@ export async function revert(site: CopySite): Promise<void> {
   healOthers();
   await restartRandomly(site, victim, peers);
   if (random.chance(0.6)) {
-    await restartAll(site, peers, peers);
-    installImage(victim, image);
+    await restartOneByOne(site, peers, peers);
+    installImage(victim, diskImage);
     victim.start();
     await site.untilRefused(victim);
   }
@@ -115,35 +115,35 @@ export async function revert(site: CopySite): Promise<void> {
  * The two followers then form a quorum without those writes. When the old leader returns, it must
  * shut down instead of truncating its log, which holds the only copy of them.
  */
-export async function revertUnseen(site: CopySite): Promise<void> {
+export async function revertUnseen(site: CopiedDiskSite): Promise<void> {
   const { random, leadingHost: leader } = site;
   const followers = site.peersOf(leader);
   const victim = random.pick(followers);
   const lagging = followers.filter((host) => host !== victim);
-  const image = victim.data.copy();
+  const diskImage = victim.data.copy();
   // Hide the victim's restart from the other follower, so that only the leader knows that the
   // reverted disk's boot number is stale.
   const healVictim = site.partition(victim, lagging);
-  if (random.chance(0.25)) await restartAll(site, [victim], [victim, leader]);
+  if (random.chance(0.25)) await restartOneByOne(site, [victim], [victim, leader]);
   const heals = [site.partition(leader, lagging)];
-  await site.write(random.between(1, 6));
+  await site.writeNewKeys(random.between(1, 6));
   const { disk } = leader.data;
   await site.until(
     "the commit index is stored",
     () => disk.hardState.commitIndex === disk.lastIndex,
   );
-  const isDown = random.chance(0.25);
-  if (isDown) leader.crash();
+  const crashesLeader = random.chance(0.25);
+  if (crashesLeader) leader.crash();
   heals.push(site.partition(leader, [victim]));
   const logEnd = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
-  installImage(victim, image);
+  installImage(victim, diskImage);
   forkInvariantChecker(followers.map(({ data }) => data));
   healVictim();
   victim.start();
   await site.untilHealthy(followers);
   // Vary the number of writes, so that the new leader's log is shorter than the old leader's,
   // longer, or compacted past the old log's end.
-  await site.write(random.pick([0, 7, 40]));
+  await site.writeNewKeys(random.pick([0, 7, 40]));
   for (const heal of heals) heal();
   leader.expectsLogDivergence = true;
   leader.start();
@@ -153,7 +153,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
     "Committed Immutable",
     () => `${leader.settings.machine} gave up entries that only it had`,
   );
-  await site.testbed.runFor(SETTLE_MS);
+  await site.testbed.runFor(BOOT_NUMBER_SETTLE_MS);
   await site.untilHealthy(followers);
 }
 
@@ -163,28 +163,28 @@ export async function revertUnseen(site: CopySite): Promise<void> {
  * of the members restart from their drill copies. These members must shut down without harming the
  * others.
  */
-export async function drill(site: CopySite): Promise<void> {
+export async function drill(site: CopiedDiskSite): Promise<void> {
   const { random, members, testbed } = site;
   const copies = await runDrill(site);
-  await site.write(random.between(1, 3));
+  await site.writeNewKeys(random.between(1, 3));
   await site.untilHealthy();
   // Wait until the originals have stored their commit indexes. Only then can a restarted original
   // show that the copies' history has diverged.
-  await testbed.runFor(SETTLE_MS);
+  await testbed.runFor(BOOT_NUMBER_SETTLE_MS);
   if (random.chance(0.6)) {
     // Raise the boot numbers, so that neither the originals nor the copies look like reverted disks
     // to the others.
     for (const host of members) advanceBootNumber(host.data, 10);
     for (const { member } of copies.values()) if (member !== null) advanceBootNumber(member, 20);
-    await restartAll(site, members);
+    await restartOneByOne(site, members);
   }
 
   const swapped = new Set([random.pick(members)]);
   if (members.length > 3) swapped.add(random.pick(members));
   const unswappedHosts = members.filter((host) => !swapped.has(host));
-  const undo = [...swapped].map((host) => {
+  const undoSwaps = [...swapped].map((host) => {
     const original = host.swapDisk(copies.get(host));
-    const allowParticipation = site.forbidParticipation(host, host.data.copy());
+    const allowParticipation = site.monitorNonParticipation(host, host.data.copy());
     host.expectsLogDivergence = true;
     host.start();
     return (): void => {
@@ -202,12 +202,12 @@ export async function drill(site: CopySite): Promise<void> {
   victim.start();
   await site.until("the copies stop", () => [...swapped].every((host) => !host.isRunning));
   await site.untilHealthy(unswappedHosts);
-  for (const restore of undo) restore();
+  for (const restore of undoSwaps) restore();
   await site.untilHealthy();
 }
 
 /** Runs copies of all members, starts the originals again, and returns the disks of the copies. */
-async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
+async function runDrill(site: CopiedDiskSite): Promise<Map<SimNode, SimVolume>> {
   const { random, members } = site;
   // Cut the client off: if it had seen the copies' history, it would refuse the originals.
   const heals = members.map(({ settings }) => site.testbed.partition(settings.machine, ["writer"]));
@@ -217,13 +217,14 @@ async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
   forkInvariantChecker(members.map(({ data }) => data));
   for (const host of members) host.start();
   await site.untilHealthy();
-  // Each election lengthens the log and raises the term, so that a copy could win the originals' votes.
+  // Each election lengthens the log and raises the term, so that a copy could win the originals'
+  // votes.
   for (let left = random.pick([0, 4, 6]); left > 0; left--) {
     for (const host of members) host.crash();
     for (const host of members) host.start();
     await site.untilHealthy();
   }
-  await site.testbed.runFor(SETTLE_MS);
+  await site.testbed.runFor(BOOT_NUMBER_SETTLE_MS);
   const copies = new Map(members.map((host) => [host, host.swapDisk(originals.get(host))]));
   for (const heal of heals) heal();
   for (const host of members) host.start();
@@ -234,9 +235,12 @@ function advanceBootNumber({ identity }: MemberData, count: number): void {
   for (let left = count; left > 0; left--) identity.recordBoot();
 }
 
-/** Restarts `hosts` one by one. After each restart, waits until the nodes in `expectedHealthy` are healthy. */
-export async function restartAll(
-  site: CopySite,
+/**
+ * Restarts `hosts` one by one. After each restart, waits until the nodes in `expectedHealthy` are
+ * healthy.
+ */
+export async function restartOneByOne(
+  site: CopiedDiskSite,
   hosts: readonly SimNode[],
   expectedHealthy: readonly SimNode[] = site.members,
 ): Promise<void> {
@@ -244,12 +248,12 @@ export async function restartAll(
     await site.restart(host);
     await site.untilHealthy(expectedHealthy);
   }
-  await site.testbed.runFor(SETTLE_MS);
+  await site.testbed.runFor(BOOT_NUMBER_SETTLE_MS);
 }
 
 /** Restarts a refused copy and its peers in any order. */
 async function restartRandomly(
-  site: CopySite,
+  site: CopiedDiskSite,
   copy: SimNode,
   peers: readonly SimNode[],
 ): Promise<void> {

@@ -1,5 +1,13 @@
-import { clone, drill, move, restartAll, revert, revertUnseen, SETTLE_MS } from "./copy-faults.ts";
-import { CopySite } from "./copy-site.ts";
+import {
+  clone,
+  drill,
+  move,
+  restartOneByOne,
+  revert,
+  revertUnseen,
+  BOOT_NUMBER_SETTLE_MS,
+} from "./copy-faults.ts";
+import { CopiedDiskSite } from "./copied-disk-site.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 
@@ -21,8 +29,8 @@ export interface CopyReport {
   readonly faults: readonly CopyFault[];
 }
 
-const FAULTS: Readonly<Record<CopyFault, (site: CopySite) => Promise<void>>> = {
-  restart: (site) => restartAll(site, [site.random.pick(site.members)]),
+const FAULTS: Readonly<Record<CopyFault, (site: CopiedDiskSite) => Promise<void>>> = {
+  restart: (site) => restartOneByOne(site, [site.random.pick(site.members)]),
   move,
   clone,
   revert,
@@ -42,7 +50,7 @@ export async function simulateCopies(
   onEvent: ((line: string) => void) | null = null,
   parts: NodeParts = {},
 ): Promise<CopyReport> {
-  const site = new CopySite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
+  const site = new CopiedDiskSite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
   const { random, members, testbed } = site;
   const faults: CopyFault[] = [
     random.pick(["restart", "move", "clone"] as const),
@@ -54,12 +62,12 @@ export async function simulateCopies(
     site.startAll();
     await site.initAndWait();
     for (const fault of faults) {
-      await site.write(random.between(1, 8));
+      await site.writeNewKeys(random.between(1, 8));
       await site.untilHealthy();
-      await testbed.runFor(SETTLE_MS);
+      await testbed.runFor(BOOT_NUMBER_SETTLE_MS);
       testbed.trace.record("fault", fault, 0);
       await FAULTS[fault](site);
-      if (fault !== "revertUnseen") await site.checkWrites();
+      if (fault !== "revertUnseen") await site.checkAcknowledgedWrites();
     }
     return { digest: testbed.trace.digest(), faults };
   });

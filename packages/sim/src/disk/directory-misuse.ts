@@ -17,7 +17,7 @@ export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory)
         if (report.kind === "refused") outcome = report.error.code;
         else if (report.kind === "opened") outcome = "opened";
       },
-      takeWaiting: () => null,
+      takeQueuedRequest: () => null,
       nowMs: () => 0,
       random: { below: () => 0 },
       after: () => ({ cancel: () => undefined }),

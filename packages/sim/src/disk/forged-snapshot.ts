@@ -2,12 +2,12 @@ import { crc32 } from "node:zlib";
 import { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import { KvSnapshotError } from "@quorate/node/internal/kv/encoding/snapshot-error";
 import {
-  BLOCK_HEAD_BYTES,
+  BLOCK_HEADER_BYTES,
   PREAMBLE_BYTES,
 } from "@quorate/node/internal/kv/encoding/snapshot-format";
 
 /** Offset of the records in a snapshot's first block. The header record comes first. */
-const FIRST_BODY_OFFSET = PREAMBLE_BYTES + BLOCK_HEAD_BYTES;
+const FIRST_BODY_OFFSET = PREAMBLE_BYTES + BLOCK_HEADER_BYTES;
 /** Offset of the revision's lowest byte. The revision is the header record's first field. */
 const REVISION_LOW_BYTE_OFFSET = FIRST_BODY_OFFSET + 8;
 

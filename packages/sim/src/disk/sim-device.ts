@@ -8,7 +8,7 @@ import type { PersistBatch } from "@quorate/node/internal/raft/index";
 import { RESERVE_BYTES, type Volume } from "@quorate/node/internal/storage/index";
 import type { SimProcess } from "../machine/sim-process.ts";
 import { SimDirectory, type SimDirectoryOptions } from "./sim-directory.ts";
-import { FULL_RETRY_MS } from "./sim-storage.ts";
+import { DISK_FULL_RETRY_MS } from "./sim-storage.ts";
 import type { MemberData } from "./sim-volume.ts";
 import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
@@ -32,12 +32,12 @@ export class SimDevice {
    * Called with a description when the current snapshot's file is lost, and with null once there is
    * a snapshot file again.
    */
-  onSnapshotChange: (loss: string | null) => void = () => undefined;
+  onSnapshotLossChange: (loss: string | null) => void = () => undefined;
 
   setSnapshotLost(isLost: boolean): void {
     if (isLost === this.isSnapshotLost) return;
     this.isSnapshotLost = isLost;
-    this.onSnapshotChange(isLost ? "its snapshot was deleted" : null);
+    this.onSnapshotLossChange(isLost ? "its snapshot was deleted" : null);
   }
 
   freeBytes({ disk, snapshots }: MemberData): number {
@@ -59,16 +59,16 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
   readonly volume: Volume;
   readonly #context: DeviceContext;
   #isFull = false;
-  #isLost = false;
+  #isDirectoryDeleted = false;
 
   constructor(options: SimDirectoryOptions, context: DeviceContext) {
-    super({ ...options, snapshots: limitedSnapshots(options.snapshots, context) });
+    super({ ...options, snapshots: deviceLimitedSnapshotStore(options.snapshots, context) });
     this.#context = context;
     this.volume = createVolume(context);
   }
 
   override persist(batch: PersistBatch, done: () => void): void {
-    if (this.#isLost) return;
+    if (this.#isDirectoryDeleted) return;
     const { device, data, process } = this.#context;
     const bytes = batch.entries.reduce((sum, entry) => sum + entry.data.length, 0);
     const finish = (): void => {
@@ -76,7 +76,7 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
       done();
     };
     this.#isFull = bytes > device.freeBytes(data);
-    if (this.#isFull) process.after(FULL_RETRY_MS, () => this.persist(batch, done));
+    if (this.#isFull) process.after(DISK_FULL_RETRY_MS, () => this.persist(batch, done));
     else super.persist(batch, () => process.after(bytes / device.bytesPerMs.log, finish));
   }
 
@@ -86,13 +86,13 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
 
   whenSnapshotLost(onChange: (loss: string | null) => void): void {
     const { device, process } = this.#context;
-    device.onSnapshotChange = (loss) => process.soon(() => onChange(loss));
+    device.onSnapshotLossChange = (loss) => process.soon(() => onChange(loss));
   }
 
   whenLost(onLost: (loss: string) => void): void {
     const { device, process } = this.#context;
     device.deleteFiles = () => {
-      this.#isLost = true;
+      this.#isDirectoryDeleted = true;
       process.deliver(() => onLost("its data directory was deleted"));
     };
   }
@@ -117,7 +117,7 @@ function createVolume({ device, data, process }: DeviceContext): Volume {
   };
 }
 
-function limitedSnapshots(store: SnapshotStore, context: DeviceContext): SnapshotStore {
+function deviceLimitedSnapshotStore(store: SnapshotStore, context: DeviceContext): SnapshotStore {
   const { device, data, process } = context;
   const withDeviceLimits = <File extends Pick<SnapshotWriter, "write" | "abort">>(
     file: File,

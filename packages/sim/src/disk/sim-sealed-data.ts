@@ -12,13 +12,13 @@ import type { SimSnapshotFiles } from "./sim-snapshot-store.ts";
  */
 const READ_MAX_BYTES = 16 * 1024;
 
-interface Contents {
+interface VolumeContents {
   readonly disk: SimDisk;
   readonly snapshots: SimSnapshotFiles;
 }
 
 /** The contents of the disk's current snapshot, in chunks. */
-export function snapshotChunks({ disk, snapshots }: Contents): readonly Uint8Array[] {
+export function snapshotChunks({ disk, snapshots }: VolumeContents): readonly Uint8Array[] {
   const { lastIncludedIndex, lastIncludedTerm } = disk.snapshot;
   return snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
 }
@@ -28,14 +28,14 @@ export function snapshotChunks({ disk, snapshots }: Contents): readonly Uint8Arr
  * the data aside, so that a new cluster can be built from it. `seal` is the stored record of that
  * recovery.
  */
-export class SimSealedData<Data extends Contents> implements SealedData {
+export class SimSealedData<Data extends VolumeContents> implements SealedData {
   readonly data: Data;
   seal: Seal;
   /**
    * Waits for a simulated disk sync. Each process of the node installs its own function here. If
    * that process crashes, its waits never resolve, so its pending reads and writes are abandoned.
    */
-  afterSync: () => Promise<void> = () => Promise.resolve();
+  waitForSync: () => Promise<void> = () => Promise.resolve();
   readonly #volume: { readonly onWritten: () => void; readonly unseal: () => void };
   #backupFile: Uint8Array | null = null;
 
@@ -55,7 +55,7 @@ export class SimSealedData<Data extends Contents> implements SealedData {
   }
 
   async read(listener: DirectoryListener): Promise<RecoveredState> {
-    await this.afterSync();
+    await this.waitForSync();
     for (const piece of snapshotChunks(this.data)) listener.onSnapshotRead(piece);
     return this.data.disk.recover();
   }
@@ -78,20 +78,20 @@ export class SimSealedData<Data extends Contents> implements SealedData {
   }
 
   async writeCopy({ header, content }: BackupSource): Promise<void> {
-    const { afterSync } = this;
+    const { waitForSync } = this;
     const encoder = new BackupEncoder(header);
     const pieces = [encoder.start];
     for await (const chunk of content) {
       encoder.add(chunk);
       pieces.push(new Uint8Array(chunk));
-      await afterSync();
+      await waitForSync();
     }
     this.#backupFile = Buffer.concat([...pieces, encoder.finish().trailer]);
     this.#volume.onWritten();
   }
 
   async readCopy(offset: number, maxBytes: number): Promise<Uint8Array> {
-    await this.afterSync();
+    await this.waitForSync();
     const end = offset + Math.min(maxBytes, READ_MAX_BYTES);
     return this.#backupFile?.subarray(offset, end) ?? new Uint8Array();
   }

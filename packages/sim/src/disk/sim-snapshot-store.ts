@@ -67,8 +67,8 @@ export class SimSnapshotFiles {
   /** The partly received file of this snapshot, or null. */
   findReceived(name: SnapshotName): SimFile | null {
     for (const file of this.#files) {
-      const isReceived = file.totalBytes !== null && !file.isWhole;
-      if (isReceived && keyOf(file.name) === keyOf(name)) return file;
+      const isPartlyReceived = file.totalBytes !== null && !file.isWhole;
+      if (isPartlyReceived && keyOf(file.name) === keyOf(name)) return file;
     }
     return null;
   }
@@ -204,17 +204,17 @@ export class SimSnapshotStore implements SnapshotStore {
   create(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotWriter {
     const { files, later } = this.#options;
     const file = files.create({ lastIncludedIndex, lastIncludedTerm, snapshotId: "" }, null);
-    const calls = new CallGuard(later);
+    const callGuard = new CallGuard(later);
     return {
       get name() {
         return file.name;
       },
       write: (chunk, done) => {
         append(file, chunk);
-        calls.begin(done);
+        callGuard.begin(done);
       },
       finish: (done, check) => {
-        calls.begin(() => {
+        callGuard.begin(() => {
           const bytes = bytesOf(file);
           file.name = { ...file.name, snapshotId: contentId(bytes) };
           file.isWhole = passesCheck(bytes, check);
@@ -222,7 +222,7 @@ export class SimSnapshotStore implements SnapshotStore {
         });
       },
       abort: () => {
-        calls.end();
+        callGuard.end();
         files.remove(file);
       },
     };
@@ -233,7 +233,7 @@ export class SimSnapshotStore implements SnapshotStore {
     files.removeReceivedBut(name);
     const file = files.findReceived(name) ?? files.create(name, totalBytes);
     if (file.storedBytes > 0) onResumed?.(name);
-    const calls = new CallGuard(later);
+    const callGuard = new CallGuard(later);
     return {
       name,
       get nextOffset() {
@@ -241,7 +241,7 @@ export class SimSnapshotStore implements SnapshotStore {
       },
       write: (chunk, done) => {
         append(file, chunk);
-        calls.begin(() => {
+        callGuard.begin(() => {
           file.storedBytes = file.sizeBytes;
           done();
         });
@@ -251,7 +251,7 @@ export class SimSnapshotStore implements SnapshotStore {
           file.sizeBytes === totalBytes,
           `a snapshot of ${file.sizeBytes} of ${totalBytes} bytes`,
         );
-        calls.begin(() => {
+        callGuard.begin(() => {
           const bytes = bytesOf(file);
           const isIntact = (isSound?.(bytes, name) ?? true) && passesCheck(bytes, check);
           if (isIntact) file.isWhole = true;
@@ -260,7 +260,7 @@ export class SimSnapshotStore implements SnapshotStore {
         });
       },
       abort: () => {
-        calls.end();
+        callGuard.end();
         files.remove(file);
       },
     };
@@ -272,18 +272,18 @@ export class SimSnapshotStore implements SnapshotStore {
     const file = files.wholeAt(lastIncludedIndex, lastIncludedTerm);
     if (file === null) return null;
     const bytes = bytesOf(file);
-    const calls = new CallGuard(readLater);
+    const callGuard = new CallGuard(readLater);
     return {
       name: file.name,
       totalBytes: bytes.length,
       read: (offset, into, done) => {
-        calls.begin(() => {
+        callGuard.begin(() => {
           const piece = bytes.subarray(offset, offset + into.length);
           into.set(piece);
           done(into.subarray(0, piece.length));
         });
       },
-      close: () => calls.end(),
+      close: () => callGuard.end(),
     };
   }
 }

@@ -19,15 +19,15 @@ export interface DiskSpeed {
 export const HEALTHY_DISK: DiskSpeed = { syncMeanUs: 300, slowSyncChance: 0, slowSyncMaxUs: 1 };
 
 /** Interval between retries of a write on a full disk, as in the real storage. */
-export const FULL_RETRY_MS = 500;
+export const DISK_FULL_RETRY_MS = 500;
 
 /** A storage whose machine can lose power. */
 export interface CrashableStorage extends Storage {
   /**
-   * Simulates a power cut. `survivors` is how many unsynced batches, oldest first, still reach the
-   * disk.
+   * Simulates a power cut. `survivingBatchCount` is how many unsynced batches, oldest first, still
+   * reach the disk.
    */
-  cut(survivors: number): void;
+  cut(survivingBatchCount: number): void;
   /** `full`: a write is waiting for disk space. */
   state(): "ok" | "full";
   /**
@@ -64,9 +64,9 @@ export class SimStorage implements Storage {
   readonly recovered: RecoveredState;
   readonly #context: SimStorageContext;
   /** Batches that are waiting for disk space, oldest first. */
-  readonly #waiting: WaitingBatch[] = [];
+  readonly #batchesAwaitingSpace: WaitingBatch[] = [];
   /** Callbacks of the batches that are being synced, oldest first. */
-  readonly #syncing: (() => void)[] = [];
+  readonly #pendingSyncCallbacks: (() => void)[] = [];
   #lastSyncEndUs = 0;
   #isStopped = false;
 
@@ -76,13 +76,13 @@ export class SimStorage implements Storage {
   }
 
   persist(batch: PersistBatch, done: () => void): void {
-    this.#waiting.push({ batch, done });
-    if (this.#waiting.length === 1) this.#writeWaiting();
+    this.#batchesAwaitingSpace.push({ batch, done });
+    if (this.#batchesAwaitingSpace.length === 1) this.#writeWaitingBatches();
   }
 
   /** `full`: a write is waiting for disk space. */
   state(): "ok" | "full" {
-    return this.#waiting.length > 0 ? "full" : "ok";
+    return this.#batchesAwaitingSpace.length > 0 ? "full" : "ok";
   }
 
   /** The process or the machine has died. The disk decides what happens to unsynced batches. */
@@ -101,29 +101,33 @@ export class SimStorage implements Storage {
     return Promise.resolve();
   }
 
-  #writeWaiting(): void {
+  #writeWaitingBatches(): void {
     const { disk, process, coverage } = this.#context;
-    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+    for (
+      let next = this.#batchesAwaitingSpace[0];
+      next !== undefined;
+      next = this.#batchesAwaitingSpace[0]
+    ) {
       if (disk.trouble.isReadOnly) {
         this.#fail("the file system is read-only");
         return;
       }
       if (disk.trouble.isFull) {
         coverage.add("writesThatFoundNoRoom");
-        process.after(FULL_RETRY_MS, () => {
-          if (!this.#isStopped) this.#writeWaiting();
+        process.after(DISK_FULL_RETRY_MS, () => {
+          if (!this.#isStopped) this.#writeWaitingBatches();
         });
         return;
       }
-      this.#waiting.shift();
-      this.#write(next);
+      this.#batchesAwaitingSpace.shift();
+      this.#writeAndStartSync(next);
     }
   }
 
-  #write({ batch, done }: WaitingBatch): void {
+  #writeAndStartSync({ batch, done }: WaitingBatch): void {
     const { disk, scheduler, onSyncStarted } = this.#context;
     disk.write(batch);
-    this.#syncing.push(done);
+    this.#pendingSyncCallbacks.push(done);
     const endUs = Math.max(this.#lastSyncEndUs, scheduler.nowUs + syncDurationUs(this.#context));
     this.#lastSyncEndUs = endUs;
     // The system completes a sync even while the process is paused.
@@ -140,7 +144,7 @@ export class SimStorage implements Storage {
       scheduler.schedule(Math.min(stallUs, FAULT_POLL_US), () => this.#endSync());
       return;
     }
-    const done = this.#syncing.shift();
+    const done = this.#pendingSyncCallbacks.shift();
     if (done === undefined) return;
     if (trouble.failsNextSync) {
       trouble.failsNextSync = false;

@@ -104,8 +104,8 @@ class SimRestoreStaging implements RestoreStaging {
    * Waits for a simulated disk sync. Each simulated process installs its own version, which never
    * resolves after that process has crashed. A crash thus abandons the write in progress.
    */
-  afterSync: () => Promise<void> = () => Promise.resolve();
-  #pieces: Uint8Array[] = [];
+  waitForSync: () => Promise<void> = () => Promise.resolve();
+  #stagedChunks: Uint8Array[] = [];
   readonly #onWritten: () => void;
 
   constructor(onWritten: () => void) {
@@ -117,28 +117,33 @@ class SimRestoreStaging implements RestoreStaging {
     chunks: Iterable<Uint8Array>,
     verify?: () => Promise<void>,
   ): Promise<void> {
-    const { afterSync } = this;
+    const { waitForSync } = this;
     const pieces: Uint8Array[] = [];
     this.state = null;
     for (const chunk of chunks) {
       pieces.push(chunk.slice());
-      await afterSync();
+      await waitForSync();
     }
     await verify?.();
-    [this.state, this.#pieces] = [state, pieces];
+    [this.state, this.#stagedChunks] = [state, pieces];
     this.#onWritten();
   }
 
   moveTo({ disk, snapshots }: MemberData, { index, term }: InitialState): void {
     const hash = new ContentHash();
-    for (const piece of this.#pieces) hash.add(piece);
+    for (const piece of this.#stagedChunks) hash.add(piece);
     const name = {
       lastIncludedIndex: index,
       lastIncludedTerm: term,
       snapshotId: hash.snapshotId(),
     };
-    const sizeBytes = this.#pieces.reduce((sum, { length }) => sum + length, 0);
-    const contents = { pieces: this.#pieces, sizeBytes, storedBytes: sizeBytes, isWhole: true };
+    const sizeBytes = this.#stagedChunks.reduce((sum, { length }) => sum + length, 0);
+    const contents = {
+      pieces: this.#stagedChunks,
+      sizeBytes,
+      storedBytes: sizeBytes,
+      isWhole: true,
+    };
     Object.assign(snapshots.create(name, null), contents);
     SimDisk.beginAfter(disk, { index, term });
   }
@@ -150,14 +155,14 @@ export class SimVolume implements WaitingDirectory, SealStore {
   member: MemberData | null;
   /** The member's old data while `quorate recover` has set it aside, and otherwise null. */
   sealedData: SimSealedData<MemberData> | null = null;
-  #recoveredBy: RecoveryPlan | null = null;
+  #recoveryPlan: RecoveryPlan | null = null;
   /**
    * Set once a restored or recovered cluster is known to have superseded this volume's data. No
    * process starts on the volume after that.
    */
   isSuperseded = false;
   /** Whether another volume is mounted over this one. */
-  isHidden = false;
+  isMountedOver = false;
   readonly stage: SimRestoreStaging = new SimRestoreStaging(() => this.#onWritten());
   readonly #observer: VolumeObserver | null;
   readonly #onWritten = (): void => this.#observer?.onWritten();
@@ -168,7 +173,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
   }
 
   isCovered(): boolean {
-    return this.isHidden;
+    return this.isMountedOver;
   }
 
   save(record: WaitingRecord): void {
@@ -196,11 +201,11 @@ export class SimVolume implements WaitingDirectory, SealStore {
   }
 
   recoveredBy(): RecoveryPlan | null {
-    return this.#recoveredBy;
+    return this.#recoveryPlan;
   }
 
   create(plan: DirectoryPlan): void {
-    this.#recoveredBy = this.sealedData?.seal.plan ?? null;
+    this.#recoveryPlan = this.sealedData?.seal.plan ?? null;
     this.sealedData = null;
     assert(this.#observer !== null, "only a node with auto-join creates its own data");
     this.member = new MemberData(plan, this.#observer.findChecker(plan));

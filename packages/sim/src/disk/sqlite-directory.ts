@@ -25,11 +25,11 @@ const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
 /**
  * When a WAL header is corrupted, the probability of choosing the last eligible frame (see
- * {@link detectableEnd}). That frame is favoured because damage is hardest to detect when few
- * frames follow it.
+ * {@link detectableCorruptionEnd}). That frame is favoured because damage is hardest to detect when
+ * few frames follow it.
  */
-const LAST_HEADER_CHANCE = 0.5;
-const CORRUPTION_TRIES = 30;
+const LAST_FRAME_HEADER_CHANCE = 0.5;
+const NONZERO_BYTE_TRIES = 30;
 
 /** The contents of the files, currently or after a crash. */
 export interface DirectoryImage {
@@ -42,7 +42,7 @@ export interface DirectoryImage {
  * power cut: the process cannot clean up, and unsynced data survives only in part.
  */
 export class SqliteDirectory {
-  readonly #folder: string;
+  readonly #rootFolder: string;
   readonly #nodeId: NodeId;
   /**
    * Names the current subfolder. Each crash switches to a new one, so that the crashed process's
@@ -53,7 +53,7 @@ export class SqliteDirectory {
 
   /** Creates the directory, in `parent`, for a server that starts with `configuration`. */
   constructor(parent: string, nodeId: NodeId, configuration: Configuration) {
-    this.#folder = join(parent, nodeId);
+    this.#rootFolder = join(parent, nodeId);
     this.#nodeId = nodeId;
     fs.mkdirSync(this.#currentFolder, { recursive: true });
     const identity = {
@@ -100,7 +100,7 @@ export class SqliteDirectory {
   }
 
   read(): DirectoryImage {
-    return { database: read(this.databasePath), wal: read(this.#walPath) };
+    return { database: readFileOrEmpty(this.databasePath), wal: readFileOrEmpty(this.#walPath) };
   }
 
   /**
@@ -116,8 +116,10 @@ export class SqliteDirectory {
 
   /** Removes the files from before the last crash. */
   removeOldFiles(): void {
-    for (const name of fs.readdirSync(this.#folder)) {
-      if (name !== `${this.#generation}`) fs.rmSync(join(this.#folder, name), { recursive: true });
+    for (const name of fs.readdirSync(this.#rootFolder)) {
+      if (name !== `${this.#generation}`) {
+        fs.rmSync(join(this.#rootFolder, name), { recursive: true });
+      }
     }
   }
 
@@ -127,13 +129,13 @@ export class SqliteDirectory {
    * random byte of a small test database would rarely be in either.
    */
   corrupt(random: SeededRandom): void {
-    const tryTargeted = random.pick([
+    const tryTargetedCorruption = random.pick([
       () => this.#corruptEntry(random),
       () => this.#corruptFrameHeader(random),
       () => this.#corruptPageHeader(random),
       () => false,
     ]);
-    if (!tryTargeted()) this.#corruptAnywhere(random);
+    if (!tryTargetedCorruption()) this.#corruptAnywhere(random);
     this.#isCorrupted = true;
   }
 
@@ -145,7 +147,7 @@ export class SqliteDirectory {
         .all();
       if (entries.length === 0) return false;
       const { idx, data } = random.pick(entries);
-      flip(data, random.below(data.length));
+      invertByte(data, random.below(data.length));
       database.prepare("UPDATE log SET data = ? WHERE idx = ?").run(data, idx);
       return true;
     });
@@ -160,7 +162,7 @@ export class SqliteDirectory {
     const { database } = this.read();
     const page = random.below(database.length / PAGE_BYTES);
     const start = page === 0 ? DATABASE_HEADER_BYTES : page * PAGE_BYTES;
-    flip(database, start + random.below(PAGE_HEADER_BYTES));
+    invertByte(database, start + random.below(PAGE_HEADER_BYTES));
     fs.writeFileSync(this.databasePath, database);
     return true;
   }
@@ -181,9 +183,9 @@ export class SqliteDirectory {
   /** Corrupts a header in the write-ahead log. Returns false if no damage there is detectable. */
   #corruptFrameHeader(random: SeededRandom): boolean {
     const { wal } = this.read();
-    const detectableBytes = detectableEnd(wal);
+    const detectableBytes = detectableCorruptionEnd(wal);
     if (detectableBytes === 0) return false;
-    flip(wal, offsetInHeader(detectableBytes, random));
+    invertByte(wal, randomWalHeaderOffset(detectableBytes, random));
     fs.writeFileSync(this.#walPath, wal);
     return true;
   }
@@ -191,19 +193,19 @@ export class SqliteDirectory {
   #corruptAnywhere(random: SeededRandom): void {
     const { database, wal } = this.read();
     const bytes = Buffer.concat([database, wal]);
-    const end = database.length + detectableEnd(wal);
+    const end = database.length + detectableCorruptionEnd(wal);
     let offset = random.below(end);
     // Look for a non-zero byte, because most of a small database is empty.
-    for (let tries = 0; bytes[offset] === 0 && tries < CORRUPTION_TRIES; tries++) {
+    for (let tries = 0; bytes[offset] === 0 && tries < NONZERO_BYTE_TRIES; tries++) {
       offset = random.below(end);
     }
-    flip(bytes, offset);
+    invertByte(bytes, offset);
     fs.writeFileSync(this.databasePath, bytes.subarray(0, database.length));
     if (wal.length > 0) fs.writeFileSync(this.#walPath, bytes.subarray(database.length));
   }
 
   get #currentFolder(): string {
-    return join(this.#folder, `${this.#generation}`);
+    return join(this.#rootFolder, `${this.#generation}`);
   }
 
   get #walPath(): string {
@@ -222,16 +224,23 @@ export class SqliteDirectory {
  * is never torn, because SQLite syncs it before writing frames.
  */
 export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
-  const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
-  after.copy(old, 0, 0, WAL_HEADER_BYTES);
-  const committedEnd = transactionEnds(old).at(-1) ?? WAL_HEADER_BYTES;
-  const end = transactionEnds(after).find((one) => one > committedEnd) ?? after.length;
-  const torn = Buffer.concat([after.subarray(0, end), old.subarray(end)]);
-  const changed = changedSectors(old, torn);
-  const lost = changed.filter(() => random.chance(0.5));
+  const paddedBefore = Buffer.concat([
+    before,
+    Buffer.alloc(Math.max(0, after.length - before.length)),
+  ]);
+  after.copy(paddedBefore, 0, 0, WAL_HEADER_BYTES);
+  const committedEnd = transactionEnds(paddedBefore).at(-1) ?? WAL_HEADER_BYTES;
+  const firstNewTransactionEnd =
+    transactionEnds(after).find((transactionEnd) => transactionEnd > committedEnd) ?? after.length;
+  const torn = Buffer.concat([
+    after.subarray(0, firstNewTransactionEnd),
+    paddedBefore.subarray(firstNewTransactionEnd),
+  ]);
+  const changed = changedSectors(paddedBefore, torn);
+  const randomlyLostSectors = changed.filter(() => random.chance(0.5));
   const alwaysLost = changed.length === 0 ? [] : [random.pick(changed)];
-  for (const start of [...lost, ...alwaysLost]) {
-    old.copy(torn, start, start, Math.min(start + SECTOR_BYTES, torn.length));
+  for (const start of [...randomlyLostSectors, ...alwaysLost]) {
+    paddedBefore.copy(torn, start, start, Math.min(start + SECTOR_BYTES, torn.length));
   }
   return torn;
 }
@@ -239,10 +248,13 @@ export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Bu
 /** The database after an interrupted checkpoint: any of the changed sectors may be present. */
 export function tearDatabase(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
   const torn = Buffer.from(after);
-  const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
-  for (const start of changedSectors(old, after)) {
+  const paddedBefore = Buffer.concat([
+    before,
+    Buffer.alloc(Math.max(0, after.length - before.length)),
+  ]);
+  for (const start of changedSectors(paddedBefore, after)) {
     if (random.chance(0.5)) {
-      old.copy(torn, start, start, Math.min(start + SECTOR_BYTES, torn.length));
+      paddedBefore.copy(torn, start, start, Math.min(start + SECTOR_BYTES, torn.length));
     }
   }
   return torn;
@@ -263,7 +275,7 @@ function changedSectors(before: Buffer, after: Buffer): number[] {
  * too if its commit field and its salts lie in different sectors. A crash could write only one of
  * those sectors, which would look like corruption.
  */
-function detectableEnd(wal: Buffer): number {
+function detectableCorruptionEnd(wal: Buffer): number {
   const [last, secondLast] = transactionEnds(wal).toReversed();
   if (last === undefined) return 0;
   if (secondLast === undefined) return WAL_HEADER_BYTES;
@@ -273,12 +285,14 @@ function detectableEnd(wal: Buffer): number {
     : secondLast;
 }
 
-/** A random offset before `bytes` that lies in the WAL's header or in a frame header. */
-function offsetInHeader(bytes: number, random: SeededRandom): number {
-  const frames = Math.floor((bytes - WAL_HEADER_BYTES) / WAL_FRAME_BYTES);
-  const header = random.chance(LAST_HEADER_CHANCE) ? frames : random.below(frames + 1);
-  if (header === 0) return random.below(WAL_HEADER_BYTES);
-  const start = WAL_HEADER_BYTES + (header - 1) * WAL_FRAME_BYTES;
+/** A random offset before `endOffset` that lies in the WAL's header or in a frame header. */
+function randomWalHeaderOffset(endOffset: number, random: SeededRandom): number {
+  const frameCount = Math.floor((endOffset - WAL_HEADER_BYTES) / WAL_FRAME_BYTES);
+  const headerIndex = random.chance(LAST_FRAME_HEADER_CHANCE)
+    ? frameCount
+    : random.below(frameCount + 1);
+  if (headerIndex === 0) return random.below(WAL_HEADER_BYTES);
+  const start = WAL_HEADER_BYTES + (headerIndex - 1) * WAL_FRAME_BYTES;
   return start + random.below(WAL_FRAME_HEADER_BYTES);
 }
 
@@ -294,10 +308,10 @@ function transactionEnds(wal: Buffer): number[] {
   return ends;
 }
 
-function read(path: string): Buffer {
+function readFileOrEmpty(path: string): Buffer {
   return fs.existsSync(path) ? fs.readFileSync(path) : Buffer.alloc(0);
 }
 
-function flip(bytes: Buffer, offset: number): void {
+function invertByte(bytes: Buffer, offset: number): void {
   bytes[offset] = ~(bytes[offset] ?? 0);
 }

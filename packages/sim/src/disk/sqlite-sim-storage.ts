@@ -5,7 +5,7 @@ import { configurationOf, decodeEntries, encodeEntries } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/index";
 import { assert, isAsUpToDate } from "@quorate/node/internal/raft/index";
-import { BatchOrder } from "@quorate/node/internal/storage/log/batch-order";
+import { BatchValidator } from "@quorate/node/internal/storage/log/batch-validator";
 import { PAGE_BYTES } from "@quorate/node/internal/storage/contracts/schema";
 import { fromErrorRecord } from "@quorate/node/internal/storage/failures/storage-error";
 import { StorageLoop } from "@quorate/node/internal/storage/thread/storage-loop";
@@ -26,7 +26,7 @@ import { tearDatabase, tearWal } from "./sqlite-directory.ts";
 /** The chance, at each start, of checking that a second process cannot open the same data directory. */
 const SECOND_PROCESS_CHANCE = 0.2;
 
-interface WaitingBatch {
+interface PendingBatch {
   /** The sequence number by which the storage loop reports that this batch is durable. */
   readonly ticket: number;
   readonly batch: PersistBatch;
@@ -45,12 +45,12 @@ const PREFILL_BYTES = 64 * 1024;
 
 /** A write-ahead log whose syncs may fail. */
 class FailingWal extends WalFile {
-  readonly #fails: (isRollingBack: boolean) => boolean;
+  readonly #shouldSyncFail: (isRollingBack: boolean) => boolean;
   #isRollingBack = false;
 
-  constructor(path: string, fails: (isRollingBack: boolean) => boolean) {
+  constructor(path: string, shouldSyncFail: (isRollingBack: boolean) => boolean) {
     super(path, PREFILL_BYTES);
-    this.#fails = fails;
+    this.#shouldSyncFail = shouldSyncFail;
   }
 
   override eraseAfter(frames: number): void {
@@ -60,7 +60,7 @@ class FailingWal extends WalFile {
   }
 
   override sync(): void {
-    if (this.#fails(this.#isRollingBack)) {
+    if (this.#shouldSyncFail(this.#isRollingBack)) {
       throw Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO" });
     }
     super.sync();
@@ -93,8 +93,8 @@ export class SqliteSimStorage implements CrashableStorage {
   readonly #context: SimStorageContext;
   readonly #directory: SqliteDirectory;
   readonly #loop: StorageLoop;
-  readonly #batchValidator: BatchOrder;
-  readonly #waiting: WaitingBatch[] = [];
+  readonly #batchValidator: BatchValidator;
+  readonly #pendingBatches: PendingBatch[] = [];
   /** The files' contents just before the sync that is planned to fail; null if none is. */
   #imageBeforeFailure: DirectoryImage | null = null;
   /** Which of the upcoming syncs fails. */
@@ -103,7 +103,7 @@ export class SqliteSimStorage implements CrashableStorage {
    * Whether none of the pending writes survives the failing sync. That is so for a background sync,
    * which no write waits for, and for the sync of a rollback.
    */
-  #failsInBackground = false;
+  #failureLosesAllPending = false;
   #hasSyncFailed = false;
   #lastTicket = 0;
   #sizeBytes = 0;
@@ -125,7 +125,7 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#loop = new StorageLoop(
       {
         report: (report) => onReport(report),
-        takeWaiting: () => null,
+        takeQueuedRequest: () => null,
         nowMs: () => 0,
         random: context.random.fork("checkpoints"),
         after: (delayMs, fn) => process.after(delayMs, () => this.#runInBackground(fn)),
@@ -152,7 +152,7 @@ export class SqliteSimStorage implements CrashableStorage {
     }
     this.recovered = recovered;
     this.bootNumber = contents.identity.bootNumber;
-    this.#batchValidator = new BatchOrder(recovered);
+    this.#batchValidator = new BatchValidator(recovered);
   }
 
   persist(batch: PersistBatch, done: () => void): void {
@@ -172,14 +172,14 @@ export class SqliteSimStorage implements CrashableStorage {
       clearsVoteFloor,
     } as const;
     // Nothing is written after a batch that is waiting for disk space.
-    const isWritten = this.#waiting.every((before) => before.isWritten);
-    this.#waiting.push({ ticket, batch, request, done, isWritten });
+    const isWritten = this.#pendingBatches.every((before) => before.isWritten);
+    this.#pendingBatches.push({ ticket, batch, request, done, isWritten });
     const { disk, scheduler, onSyncStarted } = this.#context;
     if (isWritten) disk.write(batch);
     const durationUs = syncDurationUs(this.#context);
     const endUs = Math.max(this.#lastSyncEndUs, scheduler.nowUs + durationUs);
     this.#lastSyncEndUs = endUs;
-    scheduler.schedule(endUs - scheduler.nowUs, () => this.#submit(request));
+    scheduler.schedule(endUs - scheduler.nowUs, () => this.#submitWithFaults(request));
     onSyncStarted(endUs - scheduler.nowUs);
   }
 
@@ -191,15 +191,15 @@ export class SqliteSimStorage implements CrashableStorage {
    * Simulates a power cut. The oldest unsynced batches survive, as many as the argument says, and
    * the next one may be torn.
    */
-  cut(survivors: number): void {
+  cut(survivingBatchCount: number): void {
     if (this.#hasCrashed) return;
     this.#hasCrashed = true;
     const { random } = this.#context;
     const directory = this.#directory;
     const image =
       this.#imageBeforeFailure === null
-        ? this.#imageAfterPowerCut(survivors)
-        : this.#imageAfterFailedSync(this.#imageBeforeFailure, survivors);
+        ? this.#imageAfterPowerCut(survivingBatchCount)
+        : this.#imageAfterFailedSync(this.#imageBeforeFailure, survivingBatchCount);
     directory.crash(image);
     this.#loop.onRequest({ kind: "close" });
     if (random.chance(0.2)) crashDuringStart(random, directory);
@@ -215,21 +215,21 @@ export class SqliteSimStorage implements CrashableStorage {
     return Promise.resolve();
   }
 
-  #imageAfterPowerCut(survivors: number): DirectoryImage {
-    const unsynced = this.#waiting.filter(({ isWritten }) => isWritten);
+  #imageAfterPowerCut(survivingBatchCount: number): DirectoryImage {
+    const unsynced = this.#pendingBatches.filter(({ isWritten }) => isWritten);
     if (unsynced.length === 0) return this.#directory.read();
     this.#liftSizeLimit();
-    for (const { request } of unsynced.slice(0, survivors)) this.#loop.onRequest(request);
+    for (const { request } of unsynced.slice(0, survivingBatchCount)) this.#loop.onRequest(request);
     const image = this.#directory.read();
-    const next = unsynced[survivors];
+    const next = unsynced[survivingBatchCount];
     if (next === undefined) return image;
     this.#loop.onRequest(next.request);
     return this.#tornImage(image);
   }
 
   /** The data of a failed sync is on the disk either completely or in part. */
-  #imageAfterFailedSync(before: DirectoryImage, survivors: number): DirectoryImage {
-    return survivors > 0 ? this.#directory.read() : this.#tornImage(before);
+  #imageAfterFailedSync(before: DirectoryImage, survivingBatchCount: number): DirectoryImage {
+    return survivingBatchCount > 0 ? this.#directory.read() : this.#tornImage(before);
   }
 
   #tornImage(before: DirectoryImage): DirectoryImage {
@@ -237,42 +237,42 @@ export class SqliteSimStorage implements CrashableStorage {
     return { ...before, wal: tearWal(before.wal, wal, this.#context.random) };
   }
 
-  #submit(request: StorageRequest): void {
+  #submitWithFaults(request: StorageRequest): void {
     if (this.#hasCrashed || this.#hasFailed) return;
     const { disk, scheduler, onFailure, process } = this.#context;
     const { trouble } = disk;
     const stallUs = trouble.stalledUntilUs - scheduler.nowUs;
     if (stallUs > 0) {
-      scheduler.schedule(Math.min(stallUs, FAULT_POLL_US), () => this.#submit(request));
+      scheduler.schedule(Math.min(stallUs, FAULT_POLL_US), () => this.#submitWithFaults(request));
     } else if (trouble.isReadOnly) {
       process.deliver(() => onFailure("the file system is read-only"));
     } else {
-      if (trouble.isFull && !this.#isSizeLimited) this.#limitSize();
-      this.#chooseFailure();
-      this.#request(request);
+      if (trouble.isFull && !this.#isSizeLimited) this.#simulateFullDisk();
+      this.#planSyncFailure();
+      this.#sendToLoop(request);
       this.#requireStopAfterFailure();
       if (this.#hasFailed) return;
       this.#clearPlannedFailure();
-      const isPending = this.#waiting.some((waiting) => waiting.request === request);
-      if (isPending) this.#rollBack(this.#waiting);
+      const isPending = this.#pendingBatches.some((waiting) => waiting.request === request);
+      if (isPending) this.#rollBack(this.#pendingBatches);
     }
   }
 
-  #request(request: StorageRequest): void {
+  #sendToLoop(request: StorageRequest): void {
     this.#loop.onRequest(request);
-    this.#rethrow();
+    this.#rethrowReportHandlerError();
   }
 
   /**
    * Rethrows an exception from a report handler. If thrown inside the storage loop, an invariant
    * violation would be mistaken for a disk failure.
    */
-  #rethrow(): void {
+  #rethrowReportHandlerError(): void {
     if (this.#reportHandlerError !== null) throw this.#reportHandlerError.error;
   }
 
   /** Chooses which sync fails: that of the write, or the background sync after it. */
-  #chooseFailure(): void {
+  #planSyncFailure(): void {
     const { random, disk } = this.#context;
     const { trouble } = disk;
     if (trouble.failsNextSync && random.chance(0.5)) trouble.failsNextTidying = true;
@@ -287,18 +287,18 @@ export class SqliteSimStorage implements CrashableStorage {
     if (this.#hasCrashed || this.#hasFailed) return;
     if (this.#context.disk.trouble.failsNextTidying) {
       this.#syncToFail = "first";
-      this.#failsInBackground = true;
+      this.#failureLosesAllPending = true;
       this.#imageBeforeFailure = this.#directory.read();
     }
     work();
-    this.#rethrow();
+    this.#rethrowReportHandlerError();
     this.#requireStopAfterFailure();
     if (!this.#hasFailed) this.#clearPlannedFailure();
   }
 
   #clearPlannedFailure(): void {
     this.#syncToFail = "none";
-    this.#failsInBackground = false;
+    this.#failureLosesAllPending = false;
     this.#imageBeforeFailure = null;
   }
 
@@ -306,7 +306,7 @@ export class SqliteSimStorage implements CrashableStorage {
     if (this.#syncToFail === "second") {
       // This first sync belongs to the write, and succeeds. The background sync after it will fail.
       this.#imageBeforeFailure = this.#directory.read();
-      this.#failsInBackground = true;
+      this.#failureLosesAllPending = true;
       this.#syncToFail = "first";
       return false;
     }
@@ -317,7 +317,7 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#hasSyncFailed = true;
     // A rollback erases a write that ran out of space. If the rollback's sync fails, none of the
     // pending writes can survive.
-    this.#failsInBackground ||= isRollingBack;
+    this.#failureLosesAllPending ||= isRollingBack;
     return true;
   }
 
@@ -330,9 +330,9 @@ export class SqliteSimStorage implements CrashableStorage {
     );
   }
 
-  #limitSize(): void {
+  #simulateFullDisk(): void {
     this.#isSizeLimited = true;
-    this.#request({ kind: "limitSize", sizeMaxBytes: PAGE_BYTES });
+    this.#sendToLoop({ kind: "limitSize", sizeMaxBytes: PAGE_BYTES });
     this.#pollForSpace();
   }
 
@@ -347,7 +347,7 @@ export class SqliteSimStorage implements CrashableStorage {
   #liftSizeLimit(): void {
     if (!this.#isSizeLimited) return;
     this.#isSizeLimited = false;
-    this.#request({ kind: "limitSize", sizeMaxBytes: 2 ** 32 });
+    this.#sendToLoop({ kind: "limitSize", sizeMaxBytes: 2 ** 32 });
   }
 
   #onReport(report: StorageReport): void {
@@ -374,9 +374,11 @@ export class SqliteSimStorage implements CrashableStorage {
           () => `${this.#directory.label}: ${report.error.verb}, but no disk fault was injected`,
         );
         coverage.add("syncsFailed");
-        if (this.#failsInBackground) coverage.add("tidyingsFailed");
+        if (this.#failureLosesAllPending) coverage.add("tidyingsFailed");
         this.#hasFailed = true;
-        this.#rollBack(this.#failsInBackground ? this.#waiting : this.#waiting.slice(1));
+        this.#rollBack(
+          this.#failureLosesAllPending ? this.#pendingBatches : this.#pendingBatches.slice(1),
+        );
         process.deliver(() => onFailure(report.error.cause ?? report.error.verb));
         return;
       case "closed":
@@ -392,7 +394,7 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /** Undoes batches that were not written, because the disk was full or had already failed. */
-  #rollBack(batches: readonly WaitingBatch[]): void {
+  #rollBack(batches: readonly PendingBatch[]): void {
     for (const waiting of batches) {
       if (waiting.isWritten) this.#context.disk.takeBack();
       waiting.isWritten = false;
@@ -401,9 +403,13 @@ export class SqliteSimStorage implements CrashableStorage {
 
   #onDurable(durableTicket: number): void {
     const { disk, process } = this.#context;
-    for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
+    for (
+      let first = this.#pendingBatches[0];
+      first !== undefined;
+      first = this.#pendingBatches[0]
+    ) {
       if (first.ticket > durableTicket) return;
-      this.#waiting.shift();
+      this.#pendingBatches.shift();
       if (!first.isWritten) disk.write(first.batch);
       disk.sync(1);
       process.deliver(first.done);
@@ -424,21 +430,22 @@ export class SqliteSimStorage implements CrashableStorage {
         () => `${this.#directory.label}: ${warning}, but no damage was injected`,
       );
       coverage.add("sqliteRepairs");
-      const expected = disk.voteFloorWithout(
+      const expectedVoteFloor = disk.voteFloorWithout(
         recovered.beforeFirst.index + recovered.entries.length,
       );
       const { voteFloor } = recovered;
       requireInvariant(
-        expected === null || (voteFloor !== null && isAsUpToDate(voteFloor, expected)),
+        expectedVoteFloor === null ||
+          (voteFloor !== null && isAsUpToDate(voteFloor, expectedVoteFloor)),
         "Storage As Modelled",
         () =>
           `${this.#directory.label} was truncated with the vote floor ` +
-          `${JSON.stringify(voteFloor)}, but its log reached ${JSON.stringify(expected)}`,
+          `${JSON.stringify(voteFloor)}, but its log reached ${JSON.stringify(expectedVoteFloor)}`,
       );
       disk.repaired(recovered);
     }
-    const model = describe(disk.recover());
-    const actual = describe(recovered);
+    const model = canonicalStateText(disk.recover());
+    const actual = canonicalStateText(recovered);
     requireInvariant(
       actual === model,
       "Storage As Modelled",
@@ -478,7 +485,7 @@ function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): voi
   const before = directory.read();
   const host = {
     report: () => undefined,
-    takeWaiting: () => null,
+    takeQueuedRequest: () => null,
     after: () => NO_TIMER,
     nowMs: () => 0,
     random: random.fork("checkpoints"),
@@ -505,7 +512,7 @@ function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): voi
 const NO_TIMER = { cancel: (): void => undefined };
 
 /** A canonical text for comparing states. */
-function describe({
+function canonicalStateText({
   hardState,
   entries,
   snapshot,

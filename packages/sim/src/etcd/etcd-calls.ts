@@ -15,7 +15,7 @@ import type { SimCall } from "./sim-call.ts";
 import type { WriteLedger } from "./write-ledger.ts";
 
 /** The only error after which etcd's clients assume that a write may have taken effect. */
-const TIMED_OUT = "etcdserver: request timed out";
+const TIMEOUT_MESSAGE = "etcdserver: request timed out";
 
 /** State shared by the simulated clients of the etcd API and of the native API. */
 export interface EtcdContext {
@@ -45,13 +45,13 @@ interface Reply {
  * returns the call's error, if any.
  */
 export class CheckedCall {
-  readonly #client: string;
+  readonly #clientName: string;
   readonly #context: EtcdContext;
   readonly #frontEnd: FrontEnd;
   readonly #call: SimCall;
 
-  constructor(client: string, context: EtcdContext, frontEnd: FrontEnd, call: SimCall) {
-    this.#client = client;
+  constructor(clientName: string, context: EtcdContext, frontEnd: FrontEnd, call: SimCall) {
+    this.#clientName = clientName;
     this.#context = context;
     this.#frontEnd = frontEnd;
     this.#call = call;
@@ -60,7 +60,7 @@ export class CheckedCall {
   async write(change: StoreChange): Promise<EtcdError | null> {
     const { ledger, testbed } = this.#context;
     const checkSessionSlotLeak = this.#frontEnd.beginWrite();
-    const write = ledger.begin(this.#client, change, (session) => {
+    const write = ledger.tryRegister(this.#clientName, change, (session) => {
       checkSessionSlotLeak(session);
       if (this.#call.deadlineMs === null) this.#context.onExecuted(this.#frontEnd);
     });
@@ -68,7 +68,7 @@ export class CheckedCall {
     const { requestedCompaction, compactRevision } = this.#frontEnd.node.assembly.store;
     const reply = await this.#send(change);
     if (reply instanceof EtcdError) {
-      const isInDoubt = reply.message === TIMED_OUT;
+      const isInDoubt = reply.message === TIMEOUT_MESSAGE;
       if (!isInDoubt) testbed.coverage.add("etcdWritesRefused");
       ledger.recordFailure(write, isInDoubt ? "inDoubt" : "refused");
       return this.#traceError(change.kind, reply);
@@ -106,7 +106,7 @@ export class CheckedCall {
       !isErrorUnjustified,
       "Fresh Reads",
       () =>
-        `${this.#client} read at revision ${requestedRevision} and got "${reply.message}"; revisions ` +
+        `${this.#clientName} read at revision ${requestedRevision} and got "${reply.message}"; revisions ` +
         `${compactRevision} to ${minRevision} were readable`,
     );
     return this.#traceError("range", reply);
@@ -133,7 +133,8 @@ export class CheckedCall {
       requireInvariant(
         id === ids[at] && (ttl === 0 || isRenewed),
         "Leases Last",
-        () => `${this.#client} renewed lease ${ids[at] ?? ""}, and got ${ttl} s for ${id ?? ""}`,
+        () =>
+          `${this.#clientName} renewed lease ${ids[at] ?? ""}, and got ${ttl} s for ${id ?? ""}`,
       );
       if (ttl > 0) testbed.coverage.add("etcdLeasesRenewed");
     }
@@ -185,12 +186,12 @@ export class CheckedCall {
   }
 
   #checkBranch(transaction: Transaction, revision: number, reply: etcd.TxnResponse | null): void {
-    const succeeded = this.#context.ledger.store.model.succeeds(transaction, revision);
+    const succeeded = this.#context.ledger.store.model.comparesHold(transaction, revision);
     const steps = succeeded ? transaction.success : transaction.failure;
     requireInvariant(
       reply?.succeeded === succeeded && reply.responses.length === steps.length,
       "Fresh Reads",
-      () => `${this.#client}'s transaction took the wrong branch at revision ${revision}`,
+      () => `${this.#clientName}'s transaction took the wrong branch at revision ${revision}`,
     );
     for (const [at, step] of steps.entries()) {
       const { responseRange = null, responseTxn = null } = reply.responses[at] ?? {};
@@ -207,19 +208,23 @@ export class CheckedCall {
   ): void {
     const { ledger, testbed } = this.#context;
     const readRevision = selection.revision === 0 ? revision : selection.revision;
-    ledger.store.rangeAnswered(this.#client, selection, readRevision, { kvs, count, more });
+    ledger.store.checkRangeReply(this.#clientName, selection, readRevision, { kvs, count, more });
     testbed.coverage.add("etcdReads");
   }
 
-  #checkHeader(what: string, header: etcd.ResponseHeader | null, minRevision: number): number {
+  #checkHeader(
+    operationName: string,
+    header: etcd.ResponseHeader | null,
+    minRevision: number,
+  ): number {
     const revision = header?.revision ?? 0;
-    this.#context.testbed.trace.record(what, this.#client, revision);
-    checkRevision(this.#context, this.#client, revision, minRevision);
+    this.#context.testbed.trace.record(operationName, this.#clientName, revision);
+    checkRevision(this.#context, this.#clientName, revision, minRevision);
     return revision;
   }
 
-  #traceError(what: string, error: EtcdError): EtcdError {
-    this.#context.testbed.trace.record(what, this.#client, error.message);
+  #traceError(operationName: string, error: EtcdError): EtcdError {
+    this.#context.testbed.trace.record(operationName, this.#clientName, error.message);
     return error;
   }
 }
@@ -230,15 +235,16 @@ export class CheckedCall {
  */
 export function checkRevision(
   context: EtcdContext,
-  client: string,
+  clientName: string,
   revision: number,
   minRevision: number,
 ): void {
-  const committed = context.ledger.store.model.revision;
+  const committedRevision = context.ledger.store.model.revision;
   requireInvariant(
-    minRevision <= revision && revision <= committed,
+    minRevision <= revision && revision <= committedRevision,
     "Fresh Reads",
-    () => `${client} read at revision ${revision}, not between ${minRevision} and ${committed}`,
+    () =>
+      `${clientName} read at revision ${revision}, not between ${minRevision} and ${committedRevision}`,
   );
   context.maxSeenRevision = Math.max(context.maxSeenRevision, revision);
 }

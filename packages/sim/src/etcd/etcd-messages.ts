@@ -7,9 +7,9 @@ import type * as etcd from "@quorate/wire/etcd";
 
 const SORT_ORDERS = { none: 0, ascend: 1, descend: 2 } as const;
 const SORT_TARGETS = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;
-const RESULTS = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
+const COMPARE_RESULT_ENUMS = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
 /** For each compare target: its protobuf enum value, and the field that holds its operand. */
-const TARGETS = {
+const COMPARE_TARGETS = {
   version: [0, "version"],
   create: [1, "createRevision"],
   mod: [2, "modRevision"],
@@ -44,8 +44,14 @@ function toRequestOp(step: Operation): etcd.Init<etcd.RequestOp> {
 }
 
 function toCompare({ key, rangeEnd, result, target, operand }: Compare): etcd.Init<etcd.Compare> {
-  const [number, field] = TARGETS[target];
-  return { key, rangeEnd, result: RESULTS[result], target: number, [field]: operand };
+  const [targetEnum, field] = COMPARE_TARGETS[target];
+  return {
+    key,
+    rangeEnd,
+    result: COMPARE_RESULT_ENUMS[result],
+    target: targetEnum,
+    [field]: operand,
+  };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { RequestError } from "@quorate/client/lib";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { ApplicationFaults } from "../applications/application-faults.ts";
@@ -16,11 +16,11 @@ import { KEY_COUNT, SimEtcdClient } from "./sim-etcd-client.ts";
 import { WriteLedger } from "./write-ledger.ts";
 
 const HOSTS = ["n1", "n2", "n3"];
-const FAULT_TIME_MS = 6000;
+const FAULT_PHASE_MS = 6000;
 const LIVENESS_LIMIT_MS = 30_000;
 /** Small enough that the store is often full. */
-const SMALL_QUOTA = { ...STORE_LIMITS, maxBytes: 8000, historyBytes: 16_000 };
-const SHORT_SESSION_MS = 1000;
+const SMALL_QUOTA = { ...DEFAULT_STORE_LIMITS, maxBytes: 8000, historyBytes: 16_000 };
+const SHORT_SESSION_TTL_MS = 1000;
 const PROBE_WRITES = 4;
 
 /**
@@ -34,12 +34,12 @@ export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<v
   testbed.coverage.add("etcdRuns");
   const ledger = new WriteLedger(testbed.coverage);
   const context: EtcdContext = { testbed, ledger, maxSeenRevision: 0, onExecuted: () => undefined };
-  const byNode = new Map<string, FrontEnd>();
-  const frontEnds = (): FrontEnd[] => [...byNode.values()];
-  const cluster = deploy(context, byNode);
+  const frontEndsByNode = new Map<string, FrontEnd>();
+  const frontEnds = (): FrontEnd[] => [...frontEndsByNode.values()];
+  const cluster = deploy(context, frontEndsByNode);
   await requireEventually(
     testbed,
-    () => byNode.size === HOSTS.length,
+    () => frontEndsByNode.size === HOSTS.length,
     "Liveness",
     "a node does not start",
   );
@@ -47,8 +47,8 @@ export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<v
   for (const client of clients) client.start(frontEnds);
   const { endpoints } = cluster;
   const native = new SimProgram("native", testbed, testbed.random.fork("native"), { endpoints });
-  const phase = { isOver: false };
-  native.run(() => runNativeClient(native, context, phase));
+  const faultPhase = { isOver: false };
+  native.run(() => runNativeClient(native, context, faultPhase));
 
   testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const faults = new ApplicationFaults(testbed, plan, {
@@ -56,11 +56,11 @@ export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<v
     deployments: [],
     programs: [native],
   });
-  loseOneReply(context);
-  await testbed.runFor(FAULT_TIME_MS);
+  scheduleLostForwardedReply(context);
+  await testbed.runFor(FAULT_PHASE_MS);
   faults.stop();
   context.onExecuted = () => undefined;
-  phase.isOver = true;
+  faultPhase.isOver = true;
   for (const client of clients) client.stop();
 
   const isUp = ({ node }: FrontEnd): boolean =>
@@ -84,10 +84,10 @@ function deploy({ testbed, ledger }: EtcdContext, frontEnds: Map<string, FrontEn
   const cluster = new Deployment(testbed, {
     name: "main",
     hosts: HOSTS,
-    storeLimits: random.chance(0.25) ? SMALL_QUOTA : STORE_LIMITS,
+    storeLimits: random.chance(0.25) ? SMALL_QUOTA : DEFAULT_STORE_LIMITS,
     onApplied: (entry) => ledger.recordApplied(entry),
     etcd: {
-      sessionTtlMs: random.chance(0.6) ? SHORT_SESSION_MS : SESSION_TTL_DEFAULT_MS,
+      sessionTtlMs: random.chance(0.6) ? SHORT_SESSION_TTL_MS : SESSION_TTL_DEFAULT_MS,
       onServing: (node) => frontEnds.set(node.id, new FrontEnd(node)),
     },
   });
@@ -100,32 +100,32 @@ function deploy({ testbed, ledger }: EtcdContext, frontEnds: Map<string, FrontEn
  * partitions would seldom hit that moment. The follower sends its writes in a client session, so
  * that retries are deduplicated. The isolation often lasts long enough for that session to expire.
  */
-function loseOneReply(context: EtcdContext): void {
+function scheduleLostForwardedReply(context: EtcdContext): void {
   const { testbed } = context;
   const random = testbed.random.fork("lost reply");
   const isolateFollower = ({ node }: FrontEnd): void => {
     if (node.assembly.driver.live.role === "leader") return;
     context.onExecuted = () => undefined;
     testbed.after(
-      random.pick([0.5, 1.5, 2.5]) * SHORT_SESSION_MS,
+      random.pick([0.5, 1.5, 2.5]) * SHORT_SESSION_TTL_MS,
       testbed.partition(node.id, HOSTS),
     );
   };
-  testbed.after(random.below(FAULT_TIME_MS / 2), () => (context.onExecuted = isolateFollower));
+  testbed.after(random.below(FAULT_PHASE_MS / 2), () => (context.onExecuted = isolateFollower));
 }
 
 /** Writes and reads the same keys through the client library, so that both APIs share one history. */
 async function runNativeClient(
   program: SimProgram,
   context: EtcdContext,
-  phase: { readonly isOver: boolean },
+  faultPhase: { readonly isOver: boolean },
 ): Promise<void> {
   const { client, name, random } = program;
   const { ledger } = context;
-  for (let count = 1; !phase.isOver; count++) {
+  for (let count = 1; !faultPhase.isOver; count++) {
     const key = Buffer.from(`key-${random.below(KEY_COUNT)}`);
     const value = Buffer.from(`${name}-${count}`);
-    const write = ledger.begin(name, { kind: "put", key, value }, () => undefined);
+    const write = ledger.tryRegister(name, { kind: "put", key, value }, () => undefined);
     const put = await resultOrError(client.put(key, value));
     if (write !== null && put instanceof RequestError) {
       ledger.recordFailure(write, put.outcome === "notApplied" ? "refused" : "inDoubt");
@@ -162,7 +162,7 @@ async function checkServesWrites(context: EtcdContext, frontEnd: FrontEnd): Prom
   for (let left = PROBE_WRITES; left > 0; left--) await write();
   // Check session reuse only if the writes were quick. If an election delayed them, the session may
   // have expired, and the front end was right to open another.
-  const wereWritesQuick = testbed.nowMs - sinceMs < SHORT_SESSION_MS / 4;
+  const wereWritesQuick = testbed.nowMs - sinceMs < SHORT_SESSION_TTL_MS / 4;
   const newSessions = ledger.sessionsOpened - sessionsBefore;
   requireInvariant(
     !wereWritesQuick || newSessions < PROBE_WRITES / 2,

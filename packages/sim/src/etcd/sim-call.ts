@@ -4,7 +4,7 @@
  */
 import type { Init, Message, MethodName, RequestOf, ResponseOf } from "@quorate/wire/etcd";
 import { EtcdError, GRPC_PREFIX_BYTES, METHODS } from "@quorate/wire/etcd";
-import { timedOut } from "@quorate/node/internal/api/etcd/errors";
+import { timedOutError } from "@quorate/node/internal/api/etcd/errors";
 import type { Call, ClientConnection, Handlers } from "@quorate/node/internal/api/etcd/rpc";
 import type { Account } from "@quorate/node/internal/budget/account";
 import type { ServingNode } from "../machine/node-settings.ts";
@@ -66,7 +66,7 @@ export class SimCall extends EndSignal implements Call {
   readonly requestBytes = 0;
   readonly encoding = "grpc";
   readonly #responseSlices: Buffer[] = [];
-  #hasLastSlice = false;
+  #isResponseComplete = false;
 
   constructor(connection: SimConnection, timeoutMs: number | null) {
     super();
@@ -82,7 +82,7 @@ export class SimCall extends EndSignal implements Call {
 
   sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
     this.#responseSlices.push(Buffer.from(bytes));
-    this.#hasLastSlice = isLast;
+    this.#isResponseComplete = isLast;
     this.connection.node.process.soon(onSent);
     if (isLast) this.end();
   }
@@ -102,7 +102,7 @@ export class SimCall extends EndSignal implements Call {
       if (this.#responseSlices.length === 0) {
         return encodeAndDecode(method.response, response) as ResponseOf<Name>;
       }
-      if (!this.#hasLastSlice) return timedOut();
+      if (!this.#isResponseComplete) return timedOutError();
       const frame = Buffer.concat(this.#responseSlices);
       return method.response.decode(frame.subarray(GRPC_PREFIX_BYTES)) as ResponseOf<Name>;
     } catch (error) {
@@ -117,7 +117,7 @@ export class SimCall extends EndSignal implements Call {
   async keepAlive(ids: readonly string[]): Promise<ResponseOf<"LeaseKeepAlive">[]> {
     const responses: ResponseOf<"LeaseKeepAlive">[] = [];
     try {
-      const requests = await this.connection.handlers.LeaseKeepAlive?.(this, {
+      const requestListener = await this.connection.handlers.LeaseKeepAlive?.(this, {
         isWritable: true,
         encoding: "grpc",
         write: () => undefined,
@@ -127,8 +127,8 @@ export class SimCall extends EndSignal implements Call {
         setPaused: () => undefined,
         end: () => this.end(),
       });
-      for (const id of ids) requests?.onRequest({ id });
-      requests?.onHalfClose();
+      for (const id of ids) requestListener?.onRequest({ id });
+      requestListener?.onHalfClose();
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       this.end();
@@ -138,6 +138,6 @@ export class SimCall extends EndSignal implements Call {
   }
 }
 
-function encodeAndDecode<T>(type: Message<T>, message: unknown): T {
-  return type.decode(type.frame(message as Init<T>).subarray(GRPC_PREFIX_BYTES));
+function encodeAndDecode<T>(messageCodec: Message<T>, message: unknown): T {
+  return messageCodec.decode(messageCodec.frame(message as Init<T>).subarray(GRPC_PREFIX_BYTES));
 }

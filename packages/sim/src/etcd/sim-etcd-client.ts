@@ -19,7 +19,7 @@ const REQUEST_TYPES = [
   ...(["Put", "Delete", "Txn", "Compact", "Range"] as const),
   ...(["LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive"] as const),
 ];
-const PLAIN_PUT = { lease: null, ignoreValue: false, ignoreLease: false, prevKv: false };
+const DEFAULT_PUT_OPTIONS = { lease: null, ignoreValue: false, ignoreLease: false, prevKv: false };
 
 type CallAction = (call: CheckedCall) => Promise<EtcdError | null>;
 
@@ -55,9 +55,9 @@ export class SimEtcdClient {
    */
   start(frontEnds: () => readonly FrontEnd[]): void {
     const random = this.#random;
-    const thinkMeanMs = random.pick([10, 30, 100]);
+    const meanRequestIntervalMs = random.pick([10, 30, 100]);
     const switchNodeChance = random.pick([0.001, 0.001, 0.03]);
-    const next = (): void => {
+    const sendNext = (): void => {
       if (!this.#isActive) return;
       if (this.#target === null || random.chance(switchNodeChance)) {
         this.connect(random.pick(frontEnds()));
@@ -70,9 +70,9 @@ export class SimEtcdClient {
         const read = (): void => this.#send(this.#randomAction(["Range"]), true);
         this.#send(this.#randomAction(REQUEST_TYPES), true, random.chance(0.3) ? read : undefined);
       }
-      this.#context.testbed.after(random.exponential(thinkMeanMs), next);
+      this.#context.testbed.after(random.exponential(meanRequestIntervalMs), sendNext);
     };
-    next();
+    sendNext();
   }
 
   stop(): void {
@@ -97,17 +97,21 @@ export class SimEtcdClient {
     this.#send((call) => call.write(change), false, done);
   }
 
-  #send(action: CallAction, mayGiveUp = false, done?: (error: EtcdError | null) => void): void {
+  #send(
+    action: CallAction,
+    mayTimeOutOrCancel = false,
+    done?: (error: EtcdError | null) => void,
+  ): void {
     if (this.#target === null) return;
     const { frontEnd, connection } = this.#target;
     const { process } = frontEnd.node;
     const { promises } = this.#context.testbed;
     const random = this.#random;
-    const timeoutMs = mayGiveUp ? random.pick([null, null, 20, 300, 2000]) : null;
-    const cancelMs = mayGiveUp && random.chance(0.1) ? random.exponential(50) : null;
+    const timeoutMs = mayTimeOutOrCancel ? random.pick([null, null, 20, 300, 2000]) : null;
+    const cancelAfterMs = mayTimeOutOrCancel && random.chance(0.1) ? random.exponential(50) : null;
     process.deliver(() => {
       const call = new SimCall(connection, timeoutMs);
-      if (cancelMs !== null) process.after(cancelMs, () => call.end());
+      if (cancelAfterMs !== null) process.after(cancelAfterMs, () => call.end());
       const checked = new CheckedCall(this.#name, this.#context, frontEnd, call);
       const served = frontEnd.serve(async () => {
         const error = await action(checked);
@@ -120,7 +124,7 @@ export class SimEtcdClient {
   #put(call: CheckedCall): ReturnType<CallAction> {
     const key = Buffer.from(`key-${this.#random.below(KEY_COUNT)}`);
     const value = Buffer.from(`${this.#name}-${++this.#writeCount}`);
-    return call.write(singleStepTxn({ kind: "put", key, value, ...PLAIN_PUT }));
+    return call.write(singleStepTxn({ kind: "put", key, value, ...DEFAULT_PUT_OPTIONS }));
   }
 
   #randomAction(types: typeof REQUEST_TYPES): CallAction {
@@ -131,7 +135,7 @@ export class SimEtcdClient {
           kind: "put",
           key: request.key,
           value: request.value,
-          ...PLAIN_PUT,
+          ...DEFAULT_PUT_OPTIONS,
         });
       case "Delete":
         return singleStepAction({

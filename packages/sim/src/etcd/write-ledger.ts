@@ -17,11 +17,11 @@ import type { ModelOutcome } from "@quorate/node/internal/model/store/store-mode
 const WRITE_KINDS = new Set(["put", "delete", "txn", "compact", "leaseGrant", "leaseRevoke"]);
 
 /** One client's write, from its call to its execution. */
-export interface Write {
+export interface TrackedWrite {
   /** The client's name and the write's content, for error messages. */
-  readonly name: string;
+  readonly description: string;
   /** Checks the session fields of the log entry that executes this write. */
-  readonly onLogged: (session: SessionOperation | null) => void;
+  readonly checkLoggedSession: (session: SessionOperation | null) => void;
   state: "open" | "acknowledged" | "refused" | "inDoubt";
   /** Its position in the log, once it has been executed. */
   logPosition: number | null;
@@ -40,7 +40,7 @@ export class WriteLedger {
   readonly #coverage: Coverage;
   readonly #sessions = new SessionLedger();
   /** The latest write for each `contentKey`. */
-  readonly #writes = new Map<string, Write>();
+  readonly #writesByContent = new Map<string, TrackedWrite>();
   #lastIndex = 0;
 
   constructor(coverage: Coverage) {
@@ -51,21 +51,21 @@ export class WriteLedger {
    * Registers a write. Returns null if it is indistinguishable from an earlier one that may still
    * be executed.
    */
-  begin(
+  tryRegister(
     client: string,
     change: KeyChange | StoreChange,
-    onLogged: Write["onLogged"],
-  ): Write | null {
+    checkLoggedSession: TrackedWrite["checkLoggedSession"],
+  ): TrackedWrite | null {
     const content = contentKey(change);
-    const { state } = this.#writes.get(content) ?? {};
+    const { state } = this.#writesByContent.get(content) ?? {};
     if (state === "open" || state === "inDoubt") return null;
-    const write: Write = {
-      name: `${client}'s ${content}`,
-      onLogged,
+    const write: TrackedWrite = {
+      description: `${client}'s ${content}`,
+      checkLoggedSession,
       state: "open",
       logPosition: null,
     };
-    this.#writes.set(content, write);
+    this.#writesByContent.set(content, write);
     return write;
   }
 
@@ -73,7 +73,7 @@ export class WriteLedger {
    * Checks that the write was executed, and that its reply matches the model's result. `answer` is
    * in the format of a transaction result, even for a plain put or delete; null skips comparing it.
    */
-  recordAck(write: Write, revision: number, answer: object | null): void {
+  recordAck(write: TrackedWrite, revision: number, answer: object | null): void {
     write.state = "acknowledged";
     const stateAfterWrite =
       write.logPosition === null ? null : this.store.model.stateAt(write.logPosition);
@@ -85,14 +85,14 @@ export class WriteLedger {
         (answer === null || isDeepStrictEqual(toPlain(answer), expected)),
       "Acknowledged Writes Survive",
       () =>
-        `${write.name} returned ${JSON.stringify(toPlain(answer))} at revision ${revision}; ` +
+        `${write.description} returned ${JSON.stringify(toPlain(answer))} at revision ${revision}; ` +
         `the model has ${JSON.stringify(stateAfterWrite)}`,
     );
   }
 
-  recordFailure(write: Write, state: "refused" | "inDoubt"): void {
+  recordFailure(write: TrackedWrite, state: "refused" | "inDoubt"): void {
     write.state = state;
-    this.#checkFailure(write);
+    this.#checkNotAppliedIfRefused(write);
   }
 
   /** Call with every entry that any node applies. */
@@ -101,7 +101,7 @@ export class WriteLedger {
     this.#lastIndex = entry.index;
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
     if (command?.kind === "changes" || command?.kind === "mixedChanges") {
-      this.#sessions.committed(entry, command);
+      this.#sessions.recordCommitted(entry, command);
       for (const [at, change] of command.changes.entries()) {
         this.#applyCommand(
           { ...entry, index: changePosition(entry.index, at) },
@@ -113,8 +113,8 @@ export class WriteLedger {
   }
 
   #applyCommand(entry: LogEntry, command: DecodedCommand | null): void {
-    const isExecuted = command !== null && this.#sessions.committed(entry, command);
-    this.store.committed(entry, command, isExecuted);
+    const isExecuted = command !== null && this.#sessions.recordCommitted(entry, command);
+    this.store.recordCommitted(entry, command, isExecuted);
     if (command?.kind === "openSession") this.sessionsOpened += 1;
     if (command?.kind === "leaseKeepAlive") {
       for (const id of command.leaseIds) {
@@ -128,19 +128,20 @@ export class WriteLedger {
       return;
     }
     const content = contentKey(command);
-    const write = this.#writes.get(content);
+    const write = this.#writesByContent.get(content);
     requireInvariant(write !== undefined, "Exactly Once", () => `no client has sent ${content}`);
     requireInvariant(
       write.logPosition === null,
       "Exactly Once",
-      () => `${write.name} was executed at ${write.logPosition ?? 0} and again at ${entry.index}`,
+      () =>
+        `${write.description} was executed at ${write.logPosition ?? 0} and again at ${entry.index}`,
     );
     write.logPosition = entry.index;
-    write.onLogged(command.session);
-    this.#checkFailure(write);
+    write.checkLoggedSession(command.session);
+    this.#checkNotAppliedIfRefused(write);
   }
 
-  #checkFailure({ name, state, logPosition }: Write): void {
+  #checkNotAppliedIfRefused({ description, state, logPosition }: TrackedWrite): void {
     if (logPosition === null || this.store.model.stateAt(logPosition).outcome?.kind !== "done") {
       return;
     }
@@ -148,7 +149,8 @@ export class WriteLedger {
     requireInvariant(
       state !== "refused",
       "Honest Outcomes",
-      () => `${name} failed with an error other than a timeout, but took effect at ${logPosition}`,
+      () =>
+        `${description} failed with an error other than a timeout, but took effect at ${logPosition}`,
     );
   }
 }

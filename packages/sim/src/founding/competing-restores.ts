@@ -6,7 +6,7 @@ import type { SimNode } from "../machine/sim-node.ts";
 import type { SimSite } from "./sim-site.ts";
 
 /** How long to wait for running `init` commands to end. It exceeds their timeouts. */
-const SETTLE_MS = 20_000;
+const INIT_COMMANDS_WAIT_MS = 20_000;
 const BACKUP_NAMES = ["monday", "tuesday"] as const;
 
 /**
@@ -25,8 +25,8 @@ export class CompetingRestores {
     this.#site = site;
     const random = site.testbed.random.fork("backups");
     site.chooseBackup = () => {
-      const hasBegun = (survivor.volume.record?.reservations.length ?? 0) > 0;
-      return hasBegun && random.chance(0.3) ? null : random.pick(this.#backups);
+      const hasRestoreBegun = (survivor.volume.record?.reservations.length ?? 0) > 0;
+      return hasRestoreBegun && random.chance(0.3) ? null : random.pick(this.#backups);
     };
   }
 
@@ -35,7 +35,7 @@ export class CompetingRestores {
    * restored, or the first backup if none was.
    */
   async settle(): Promise<void> {
-    await this.#site.testbed.runFor(SETTLE_MS);
+    await this.#site.testbed.runFor(INIT_COMMANDS_WAIT_MS);
     this.#site.chooseBackup = () => this.#backups[Math.max(0, this.#restoredIndex())] ?? null;
   }
 
@@ -65,12 +65,12 @@ export class CompetingRestores {
    * backup's id.
    */
   #restoredIndex(): number {
-    const origins = this.#site.hosts.flatMap(({ volume: { member } }) => [
+    const originIds = this.#site.hosts.flatMap(({ volume: { member } }) => [
       member?.plan.configuration.origin?.id,
       member?.disk.snapshot.configuration.origin?.id,
     ]);
     return this.#backups.findIndex(({ id }) =>
-      origins.some((origin) => isRestoredFrom(origin, id)),
+      originIds.some((origin) => isRestoredFrom(origin, id)),
     );
   }
 }

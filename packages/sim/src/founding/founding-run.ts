@@ -11,7 +11,7 @@ import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import { FaultPhase } from "../machine/testbed.ts";
 
-const FAULTS_MS = 30_000;
+const FAULT_PHASE_MS = 30_000;
 
 /**
  * Statistics of one simulated creation of a cluster, so that a test can check that the intended
@@ -47,12 +47,14 @@ export async function simulateFounding(
   const site = new SimSite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
   const faults = new FoundingFaults(site, seed % 4 !== 3);
   const { testbed } = site;
-  const competingRestores = restoresBackups ? new CompetingRestores(site, faults.survivor) : null;
+  const competingRestores = restoresBackups
+    ? new CompetingRestores(site, faults.neverWipedHost)
+    : null;
   return await runExclusively(testbed.promises, async () => {
     site.startAll();
     site.keepWriting();
     faults.start();
-    await testbed.runFor(FAULTS_MS);
+    await testbed.runFor(FAULT_PHASE_MS);
     faults.stop();
     await competingRestores?.settle();
     const outcome = await site.initAndWait();
@@ -63,7 +65,7 @@ export async function simulateFounding(
     site.keepApprovingJoins();
     if (faults.hasKeptMajority) await site.untilVoters();
     await testbed.runFor(2 * SIM_AUTO_REPLACE_MS);
-    if (site.leader() !== null) await site.checkWrites();
+    if (site.leader() !== null) await site.checkAcknowledgedWrites();
     if (site.leader() !== null) await competingRestores?.check();
     return {
       digest: testbed.trace.digest(),
@@ -87,9 +89,9 @@ class FoundingFaults {
    * The one host whose disk is never wiped. If every disk were lost, it would be correct for `init`
    * to create a second cluster, which the simulation would report as a violation.
    */
-  readonly survivor: SimNode;
+  readonly neverWipedHost: SimNode;
   /** Hosts whose disk was wiped, and that have not yet become voters again. */
-  readonly #wiped = new Set<SimNode>();
+  readonly #wipedHosts = new Set<SimNode>();
   #hasHadLeader = false;
   readonly #phase: FaultPhase;
 
@@ -98,7 +100,7 @@ class FoundingFaults {
     this.#random = site.testbed.random.fork("faults");
     this.#phase = new FaultPhase(site.testbed, this.#random);
     this.#mustKeepMajority = mustKeepMajority;
-    this.survivor = this.#random.pick(site.hosts);
+    this.neverWipedHost = this.#random.pick(site.hosts);
   }
 
   start(): void {
@@ -115,7 +117,7 @@ class FoundingFaults {
       const target = random.chance(0.5) ? host : random.pick(site.hosts);
       this.#phase.after(random.pick([0, 0, random.below(50)]), () => this.#injectFault(target));
     };
-    site.onWritten = (host) => {
+    site.onNonMemberWrite = (host) => {
       // Skip the first write to a blank disk. At that point the node is not a member, and has not
       // yet promised `init` to join, so `reservations` is empty. If that write triggered a wipe,
       // the node would repeat the write, which could trigger another wipe, and so on.
@@ -126,7 +128,7 @@ class FoundingFaults {
     site.onConfigurationAppended = maybeScheduleFault;
     this.#phase.repeat(
       [random.pick([1500, 5000]), () => this.#injectFault(random.pick(site.hosts))],
-      [random.pick([300, 2000]), () => this.#runInit()],
+      [random.pick([300, 2000]), () => this.#runRacingInits()],
     );
   }
 
@@ -139,15 +141,15 @@ class FoundingFaults {
    * Runs several inits at once. Some are killed midway, and the messages of some arrive seconds
    * late.
    */
-  #runInit(): void {
+  #runRacingInits(): void {
     const { testbed, hosts } = this.#site;
     const random = this.#random;
     this.#hasHadLeader ||= this.#site.leader() !== null;
     if (this.#hasHadLeader && random.chance(0.7)) return;
     for (let count = random.between(1, 2); count > 0; count--) {
       const { machine, kill } = this.#site.init(6000, random.pick(hosts).address);
-      const stepMs = testbed.streams.faults.latencyMeanUs / 1000;
-      testbed.after(random.unit() * 40 * stepMs, () => {
+      const meanLatencyMs = testbed.streams.faults.latencyMeanUs / 1000;
+      testbed.after(random.unit() * 40 * meanLatencyMs, () => {
         if (random.chance(0.5)) {
           kill();
         } else if (this.#phase.isActive) {
@@ -178,9 +180,9 @@ class FoundingFaults {
    */
   #mayWipe(host: SimNode): boolean {
     const site = this.#site;
-    for (const wiped of this.#wiped) if (site.isVoter(wiped)) this.#wiped.delete(wiped);
-    const intactDisks = site.hosts.length - new Set([...this.#wiped, host]).size;
-    if (host === this.survivor) return false;
+    for (const wiped of this.#wipedHosts) if (site.isVoter(wiped)) this.#wipedHosts.delete(wiped);
+    const intactDisks = site.hosts.length - new Set([...this.#wipedHosts, host]).size;
+    if (host === this.neverWipedHost) return false;
     if (intactDisks >= majorityOf(site.hosts.length)) return true;
     this.hasKeptMajority &&= this.#mustKeepMajority;
     return !this.#mustKeepMajority;
@@ -189,7 +191,7 @@ class FoundingFaults {
   #wipe(host: SimNode): void {
     this.#hasHadLeader ||= this.#site.leader() !== null;
     this.wipes[this.#hasHadLeader ? "lateWipes" : "earlyWipes"] += 1;
-    this.#wiped.add(host);
+    this.#wipedHosts.add(host);
     host.swapDisk();
   }
 }

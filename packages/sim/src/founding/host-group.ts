@@ -63,14 +63,14 @@ export abstract class HostGroup {
   readonly testbed: Testbed;
   readonly hosts: SimNode[] = [];
   /** Called after each durable write of a node that is not yet a member, before the node can reply. */
-  onWritten: (host: SimNode) => void = () => undefined;
+  onNonMemberWrite: (host: SimNode) => void = () => undefined;
   readonly #initialCluster: readonly MemberAddress[];
   /**
    * One invariant checker per cluster, by origin id. A cluster gets its origin id when it is
    * created, restored or recovered. A cluster created with --bootstrap starts without an origin id,
    * so its key is undefined.
    */
-  readonly #checkers = new Map<string | undefined, ClusterChecker>();
+  readonly #checkersByOrigin = new Map<string | undefined, ClusterChecker>();
 
   /** The hosts are initially down, with empty disks. */
   constructor(testbed: Testbed, size: number) {
@@ -93,7 +93,7 @@ export abstract class HostGroup {
         findChecker: (plan) => this.#findOrCreateChecker(plan),
         onWritten: () => this.handleWrite(host),
       },
-      observerOf: () => ({ onStep: (before, after) => this.handleStep(host, before, after) }),
+      createObserver: () => ({ onStep: (before, after) => this.handleStep(host, before, after) }),
       ...settings,
     });
     this.hosts.push(host);
@@ -124,11 +124,11 @@ export abstract class HostGroup {
     const stack = new SimStack(streams, machine, process);
     const kill = (): void => {
       process.kill();
-      streams.down(machine, true);
+      streams.takeHostDown(machine, true);
     };
     const command: SimCommand<Result | Failure> = { machine, process, kill, outcome: null };
     const caller = { stack, dialer: new Dialer({ stack }), hello: clientHello(machine, machine) };
-    const finish = async (): Promise<void> => {
+    const runAndRecordOutcome = async (): Promise<void> => {
       try {
         command.outcome = await run(caller);
         trace.record("command ends", machine, "ok");
@@ -138,7 +138,7 @@ export abstract class HostGroup {
         trace.record("command ends", machine, String(error));
       }
     };
-    process.after(0, () => void finish());
+    process.after(0, () => void runAndRecordOutcome());
     return command;
   }
 
@@ -153,7 +153,7 @@ export abstract class HostGroup {
     const endMs = testbed.nowMs + WAIT_MAX_MS;
     while (!isDone()) {
       requireInvariant(testbed.nowMs < endMs, "Liveness", () => {
-        const states = this.hosts.map((host) => `${host.settings.machine} ${describe(host)}`);
+        const states = this.hosts.map((host) => `${host.settings.machine} ${describeHost(host)}`);
         return `never happened: ${what}\n${states.join("\n")}`;
       });
       await testbed.runFor(CHECK_INTERVAL_MS);
@@ -161,7 +161,7 @@ export abstract class HostGroup {
   }
 
   /** Retries a request of the client library until it succeeds. */
-  async requestFrom<T>(
+  async retryUntilSuccess<T>(
     program: SimProgram,
     send: (client: SimProgram["client"]) => Promise<T>,
   ): Promise<T> {
@@ -179,7 +179,7 @@ export abstract class HostGroup {
 
   /** Checks that `program` can read each of these acknowledged keys. */
   async requireKeys(program: SimProgram, keys: readonly string[]): Promise<void> {
-    const replies = await this.requestFrom(program, (client) =>
+    const replies = await this.retryUntilSuccess(program, (client) =>
       Promise.all(keys.map((key) => client.get(key))),
     );
     const lost = keys.filter((_key, at) => (replies[at]?.found ?? null) === null);
@@ -191,7 +191,7 @@ export abstract class HostGroup {
   }
 
   protected handleWrite(host: SimNode): void {
-    this.onWritten(host);
+    this.onNonMemberWrite(host);
   }
 
   protected abstract handleStep(host: SimNode, before: RaftView, after: RaftView): void;
@@ -200,8 +200,9 @@ export abstract class HostGroup {
     const { voters, origin } = configuration;
     if (voters.length === 0) return this.#findAdmittingChecker(nodeId);
     const checker =
-      this.#checkers.get(origin?.id) ?? this.testbed.newChecker(configuration, restored?.index);
-    this.#checkers.set(origin?.id, checker);
+      this.#checkersByOrigin.get(origin?.id) ??
+      this.testbed.newChecker(configuration, restored?.index);
+    this.#checkersByOrigin.set(origin?.id, checker);
     return checker;
   }
 
@@ -211,20 +212,24 @@ export abstract class HostGroup {
    * the node may be removed before it has written its data.
    */
   #findAdmittingChecker(id: NodeId): ClusterChecker {
-    const active = [...this.#checkers.values()].filter(
+    const checkersWithCommits = [...this.#checkersByOrigin.values()].filter(
       ({ ledger }) => ledger.lastIndex > ledger.startIndex,
     );
-    const admitter = active.findLast((checker) =>
+    const admittingChecker = checkersWithCommits.findLast((checker) =>
       checker
         .possibleConfigurations()
         .some((one) => [...allMembers(one), ...one.retired].includes(id)),
     );
-    requireInvariant(admitter !== undefined, "Admission", () => `no cluster has admitted ${id}`);
-    return admitter;
+    requireInvariant(
+      admittingChecker !== undefined,
+      "Admission",
+      () => `no cluster has admitted ${id}`,
+    );
+    return admittingChecker;
   }
 }
 
-function describe(host: SimNode): string {
+function describeHost(host: SimNode): string {
   const status = host.status();
   if (status === null) return host.waitingStatus()?.text ?? "is down";
   const members = status.members.map(({ id, role }) => `${id} (${role})`).join(", ");

@@ -9,8 +9,8 @@ import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import { FaultPhase } from "../machine/testbed.ts";
 
-const FAULTS_MS = 45_000;
-const SIZES = [7, 3, 4, 5] as const;
+const FAULT_PHASE_MS = 45_000;
+const CLUSTER_SIZES = [7, 3, 4, 5] as const;
 
 /** Statistics of a run, so that a test can check that the intended faults occurred. */
 export interface LateVolumeReport {
@@ -37,7 +37,7 @@ export async function simulateLateVolumes(
   onEvent: ((line: string) => void) | null = null,
   parts: NodeParts = {},
 ): Promise<LateVolumeReport> {
-  const site = new SimSite(seed, SIZES[seed % SIZES.length] ?? 3, onEvent, parts);
+  const site = new SimSite(seed, CLUSTER_SIZES[seed % CLUSTER_SIZES.length] ?? 3, onEvent, parts);
   const faults = new VolumeFaults(site);
   const { testbed } = site;
   return await runExclusively(testbed.promises, async () => {
@@ -47,16 +47,18 @@ export async function simulateLateVolumes(
     await site.untilVoters();
     site.keepWriting();
     faults.start();
-    await testbed.runFor(FAULTS_MS);
+    await testbed.runFor(FAULT_PHASE_MS);
     faults.stop();
     await site.until("the cluster has a leader on its volumes", () => site.leader() !== null);
     await site.request((client) => client.put("after", "the volumes are back"));
     site.keepApprovingJoins();
     await site.until("every host votes with its volume", () => {
       for (const host of site.hosts) faults.wipeIfReplaced(host);
-      return site.committedMembers()?.length === site.hosts.length && faults.isWhole();
+      return (
+        site.committedMembers()?.length === site.hosts.length && faults.areAllMountedAndVoting()
+      );
     });
-    await site.checkWrites();
+    await site.checkAcknowledgedWrites();
     return { digest: testbed.trace.digest(), ...faults.counts };
   });
 }
@@ -71,7 +73,7 @@ class VolumeFaults {
   readonly #site: SimSite;
   readonly #random: SeededRandom;
   /** The volumes that are not mounted. */
-  readonly #unmounted = new Map<SimNode, SimVolume>();
+  readonly #unmountedVolumes = new Map<SimNode, SimVolume>();
   /** Each host's files on its root disk, which are hidden while its volume is mounted. */
   readonly #rootDisks = new Map<SimNode, SimVolume>();
   readonly #phase: FaultPhase;
@@ -86,13 +88,13 @@ class VolumeFaults {
     const site = this.#site;
     const random = this.#random;
     const anyHost = (): SimNode => random.pick(site.hosts);
-    const returnChance = random.pick([0, 0.15, 0.4]);
+    const mountChance = random.pick([0, 0.15, 0.4]);
     // A host that boots without its volume joins as a new member, which replaces its old one. To
     // provoke races, mount a missing volume or crash the leader just as such a member is added or
     // promoted.
     site.onConfigurationAppended = (leader) => {
-      const hostsWithoutVolume = [...this.#unmounted.keys()];
-      if (hostsWithoutVolume.length > 0 && random.chance(returnChance)) {
+      const hostsWithoutVolume = [...this.#unmountedVolumes.keys()];
+      if (hostsWithoutVolume.length > 0 && random.chance(mountChance)) {
         this.#phase.after(random.pick([0, 1, 20]), () =>
           this.#mount(random.pick(hostsWithoutVolume)),
         );
@@ -108,13 +110,16 @@ class VolumeFaults {
 
   stop(): void {
     this.#phase.end();
-    for (const host of this.#unmounted.keys()) this.#mount(host);
+    for (const host of this.#unmountedVolumes.keys()) this.#mount(host);
     this.#site.startAll();
   }
 
   /** Whether every host has its volume mounted and is a voter. */
-  isWhole(): boolean {
-    return this.#unmounted.size === 0 && this.#site.hosts.every((host) => this.#site.isVoter(host));
+  areAllMountedAndVoting(): boolean {
+    return (
+      this.#unmountedVolumes.size === 0 &&
+      this.#site.hosts.every((host) => this.#site.isVoter(host))
+    );
   }
 
   /**
@@ -122,7 +127,7 @@ class VolumeFaults {
    * status` advises.
    */
   wipeIfReplaced(host: SimNode): void {
-    if (this.#unmounted.has(host) || host.status()?.retired !== true) return;
+    if (this.#unmountedVolumes.has(host) || host.status()?.retired !== true) return;
     host.swapDisk();
     host.start();
   }
@@ -133,23 +138,23 @@ class VolumeFaults {
     // Usually do nothing unless all hosts are voters. If several hosts lack their data at once, no
     // quorum may be left to replace them.
     const mayBoot = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
-    if (!mayBoot || this.#unmounted.has(host)) return;
+    if (!mayBoot || this.#unmountedVolumes.has(host)) return;
     this.counts.lateBoots += 1;
-    const root = random.chance(0.5) ? this.#rootDisks.get(host) : undefined;
-    this.#unmounted.set(host, host.swapDisk(root));
+    const rootDisk = random.chance(0.5) ? this.#rootDisks.get(host) : undefined;
+    this.#unmountedVolumes.set(host, host.swapDisk(rootDisk));
     host.start();
-    const lateMs = random.pick([2, 6, 15, 30]) * SIM_AUTO_REPLACE_MS * random.unit();
-    this.#phase.after(lateMs, () => this.#mount(host));
+    const mountDelayMs = random.pick([2, 6, 15, 30]) * SIM_AUTO_REPLACE_MS * random.unit();
+    this.#phase.after(mountDelayMs, () => this.#mount(host));
   }
 
   #mount(host: SimNode): void {
-    const volume = this.#unmounted.get(host);
+    const volume = this.#unmountedVolumes.get(host);
     if (volume === undefined) return;
     const waiting = host.waitingStatus();
     if (waiting !== null) this.counts.mountsWhileWaiting += 1;
     if (waiting?.text.includes("an operator") === true) this.counts.returnsWhileHeld += 1;
     if (this.#site.isVoter(host)) this.counts.returnsAfterReplacement += 1;
-    this.#unmounted.delete(host);
+    this.#unmountedVolumes.delete(host);
     this.#rootDisks.set(host, host.volume);
     host.mount(volume);
   }
@@ -165,7 +170,7 @@ class VolumeFaults {
     }
     // Wipe a disk only if no voter is missing. Otherwise the quorum could be lost whatever the
     // leader does.
-    if (kind === "loss" && this.isWhole()) host.swapDisk();
+    if (kind === "loss" && this.areAllMountedAndVoting()) host.swapDisk();
     this.#restart(host);
   }
 
@@ -175,7 +180,7 @@ class VolumeFaults {
    * operator does so with `promote`.
    */
   #actAsOperator(host: SimNode): void {
-    if (this.#unmounted.has(host)) return;
+    if (this.#unmountedVolumes.has(host)) return;
     this.wipeIfReplaced(host);
     const id = host.volume.member?.id;
     const member = this.#site.committedMembers()?.find((one) => one.id === id);

@@ -38,11 +38,11 @@ export class SimSite extends HostGroup {
 
   constructor(
     seed: number,
-    size: number,
+    hostCount: number,
     onEvent: ((line: string) => void) | null = null,
     parts: NodeParts = {},
   ) {
-    super(new Testbed(new SeededRandom(`founding ${seed}`), onEvent, parts), size);
+    super(new Testbed(new SeededRandom(`founding ${seed}`), onEvent, parts), hostCount);
     const endpoints = this.hosts.map(({ address }) => address);
     const random = this.testbed.random.fork("writer");
     this.program = new SimProgram("writer", this.testbed, random, { endpoints, timeoutMs: 2000 });
@@ -97,10 +97,12 @@ export class SimSite extends HostGroup {
    */
   keepApprovingJoins(): void {
     for (const { lastJoinLog } of this.hosts) {
-      const [kind, id = "", second = "", third = ""] =
+      const [kind, id = "", secondArg = "", thirdArg = ""] =
         /quorate member (.+)$/u.exec(lastJoinLog)?.[1]?.split(" ") ?? [];
-      if (kind === "replace") this.changeMembers({ kind, id, withId: second, address: third });
-      if (kind === "add") this.changeMembers({ kind, id, address: second, asLearner: false });
+      if (kind === "replace") {
+        this.changeMembers({ kind, id, withId: secondArg, address: thirdArg });
+      }
+      if (kind === "add") this.changeMembers({ kind, id, address: secondArg, asLearner: false });
       if (kind === "promote") this.changeMembers({ kind, id });
     }
     this.testbed.after(SIM_AUTO_REPLACE_MS, () => this.keepApprovingJoins());
@@ -128,7 +130,9 @@ export class SimSite extends HostGroup {
   committedMembers(): NodeStatus["members"] | null {
     const leader = this.leader();
     if (leader === null || leader.commitIndex < Math.max(1, leader.configurationIndex)) return null;
-    const isJoint = leader.members.some((one) => one.role === "leaving" || one.incoming === true);
+    const isJoint = leader.members.some(
+      (member) => member.role === "leaving" || member.incoming === true,
+    );
     return isJoint ? null : leader.members;
   }
 
@@ -151,11 +155,11 @@ export class SimSite extends HostGroup {
 
   /** Retries a client library request until it succeeds. */
   request<T>(send: (client: SimProgram["client"]) => Promise<T>): Promise<T> {
-    return this.requestFrom(this.program, send);
+    return this.retryUntilSuccess(this.program, send);
   }
 
   /** Checks that the cluster has every write that it has acknowledged. */
-  checkWrites(): Promise<void> {
+  checkAcknowledgedWrites(): Promise<void> {
     return this.requireKeys(this.program, [...this.acknowledgedKeys]);
   }
 

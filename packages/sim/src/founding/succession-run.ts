@@ -85,7 +85,7 @@ class SuccessionRun extends HostGroup {
    * The starting revision of each successor lineage. Each starts far above its predecessor's
    * revisions, so a reply's revision shows which lineage sent it.
    */
-  readonly #firstRevisions: number[] = [];
+  readonly #successorStartRevisions: number[] = [];
   /** Disks that were taken out at a restore. */
   readonly #removedDisks: (readonly [SimNode, SimVolume])[] = [];
 
@@ -105,7 +105,7 @@ class SuccessionRun extends HostGroup {
     if (this.#removedDisks.length === 0) return;
     const [host, volume] = this.#random.pick(this.#removedDisks);
     host.swapDisk(volume);
-    await this.#awaitStopAndRejoin([host]);
+    await this.#awaitStopThenWipeAndRejoin([host]);
   }
 
   async #runDisaster(): Promise<void> {
@@ -113,14 +113,14 @@ class SuccessionRun extends HostGroup {
     const random = this.#random;
     // Let clients refresh their voter lists, which they do every 5 s. They look for a successor
     // cluster only at those voters.
-    if (this.#firstRevisions.length > 0) await testbed.runFor(6000);
+    if (this.#successorStartRevisions.length > 0) await testbed.runFor(6000);
     const backup = this.#backUp();
     const hosts = random.shuffle(this.hosts);
     const lostHosts = hosts.splice(random.between(1, hosts.length - 1));
     const sides = [hosts, lostHosts].map((side) => side.map(({ settings }) => settings.machine));
-    const operator = `operator${this.#firstRevisions.length}`;
+    const operator = `operator${this.#successorStartRevisions.length}`;
     testbed.partition(operator, sides[1] ?? []);
-    const heals = [
+    const partitionHealers = [
       ...lostHosts.map(({ settings }) => testbed.partition(settings.machine, sides[0] ?? [])),
       ...this.#clients.map(({ program }) =>
         testbed.partition(program.name, random.pick([...sides, []])),
@@ -134,7 +134,7 @@ class SuccessionRun extends HostGroup {
     // A recovery is refused until a surviving leader has stepped down.
     if (usesRecovery) await testbed.runFor(2000);
     const { wallMs } = this;
-    this.#firstRevisions.push(wallMs * 1000);
+    this.#successorStartRevisions.push(wallMs * 1000);
     await this.#runCommand(operator, hosts, (options) =>
       usesRecovery
         ? recover({ ...options, endpoints: hosts.map(({ address }) => address) }, wallMs)
@@ -142,23 +142,28 @@ class SuccessionRun extends HostGroup {
     );
     if (usesRecovery) this.report.recoveries += 1;
     await testbed.runFor(random.between(1000, 5000));
-    if (!usesRecovery && random.chance(0.6)) await this.#rollBack(oldDisks, heals.splice(0));
-    for (const heal of random.shuffle(heals)) {
+    if (!usesRecovery && random.chance(0.6)) {
+      await this.#undoRestoreTemporarily(oldDisks, partitionHealers.splice(0));
+    }
+    for (const heal of random.shuffle(partitionHealers)) {
       heal();
       await testbed.runFor(random.below(800));
     }
     this.#removedDisks.push(...oldDisks);
-    await this.#awaitStopAndRejoin(lostHosts);
+    await this.#awaitStopThenWipeAndRejoin(lostHosts);
   }
 
   /**
    * Undoes a restore temporarily. The old disks are put back, so the whole old cluster runs again
    * and its successor is down. After a while, the restored disks return.
    */
-  async #rollBack(oldDisks: readonly (readonly [SimNode, SimVolume])[], heals: (() => void)[]) {
+  async #undoRestoreTemporarily(
+    oldDisks: readonly (readonly [SimNode, SimVolume])[],
+    partitionHealers: (() => void)[],
+  ) {
     this.report.rollbacks += 1;
     const restored = oldDisks.map(([host, volume]) => [host, host.swapDisk(volume)] as const);
-    for (const heal of heals) heal();
+    for (const heal of partitionHealers) heal();
     this.startAll();
     await this.testbed.runFor(8000);
     for (const [host, volume] of restored) host.swapDisk(volume);
@@ -166,14 +171,16 @@ class SuccessionRun extends HostGroup {
   }
 
   /** These hosts have old data: they must stop by themselves, and join once they are wiped. */
-  async #awaitStopAndRejoin(hosts: readonly SimNode[]): Promise<void> {
+  async #awaitStopThenWipeAndRejoin(hosts: readonly SimNode[]): Promise<void> {
     for (const host of hosts) host.start();
     await this.until("every old member stops", () =>
       hosts.every(({ volume, isRunning }) => volume.isSuperseded && !isRunning),
     );
     this.report.oldMembersStopped += hosts.length;
     await this.until("every client moves, however few members the successor has", () =>
-      this.#clients.every(({ lineageIndex }) => lineageIndex === this.#firstRevisions.length),
+      this.#clients.every(
+        ({ lineageIndex }) => lineageIndex === this.#successorStartRevisions.length,
+      ),
     );
     for (const host of hosts) {
       host.swapDisk();
@@ -197,7 +204,7 @@ class SuccessionRun extends HostGroup {
       return isSettled && leaderId !== null && origin !== null;
     };
     const isCurrent = ({ lineageIndex }: Client): boolean =>
-      lineageIndex === this.#firstRevisions.length;
+      lineageIndex === this.#successorStartRevisions.length;
     return this.until(
       "every host votes in the last lineage, and every client uses it",
       () => hosts.every(isRecovered) && this.#clients.every(isCurrent),
@@ -219,7 +226,7 @@ class SuccessionRun extends HostGroup {
     const state: Client = { program, lineageIndex: -1 };
     this.#clients.push(state);
     program.run(async () => {
-      let wasNotified = false;
+      let sawHistoryChanged = false;
       for (;;) {
         const { client } = program;
         const isWrite = state.lineageIndex < 0 || random.chance(0.6);
@@ -227,10 +234,12 @@ class SuccessionRun extends HostGroup {
           isWrite ? client.put("key", name) : client.get("key", { consistency: "stale" }),
         );
         if (reply instanceof RequestError) {
-          wasNotified ||= reply.code === "historyChanged";
+          sawHistoryChanged ||= reply.code === "historyChanged";
         } else {
-          if (this.#checkReply(state, reply.revision, wasNotified)) wasNotified = false;
-          if (isWrite && state.lineageIndex < this.#firstRevisions.length) {
+          if (this.#checkAndRecordLineageSwitch(state, reply.revision, sawHistoryChanged)) {
+            sawHistoryChanged = false;
+          }
+          if (isWrite && state.lineageIndex < this.#successorStartRevisions.length) {
             this.report.splitBrainWrites++;
           }
         }
@@ -240,14 +249,24 @@ class SuccessionRun extends HostGroup {
   }
 
   /** Returns whether the client has moved to a later lineage. */
-  #checkReply(client: Client, revision: number, wasNotified: boolean): boolean {
+  #checkAndRecordLineageSwitch(
+    client: Client,
+    revision: number,
+    sawHistoryChanged: boolean,
+  ): boolean {
     const { program, lineageIndex: previousLineage } = client;
-    const currentLineage = this.#firstRevisions.filter((first) => revision >= first).length;
+    const currentLineage = this.#successorStartRevisions.filter(
+      (first) => revision >= first,
+    ).length;
     client.lineageIndex = currentLineage;
     if (previousLineage < 0 || currentLineage === previousLineage) return false;
-    const move = `${program.name} went from lineage ${previousLineage} to ${currentLineage}`;
-    requireInvariant(currentLineage > previousLineage, "One History", () => move);
-    requireInvariant(wasNotified, "One History", () => `${move} without historyChanged`);
+    const switchDescription = `${program.name} went from lineage ${previousLineage} to ${currentLineage}`;
+    requireInvariant(currentLineage > previousLineage, "One History", () => switchDescription);
+    requireInvariant(
+      sawHistoryChanged,
+      "One History",
+      () => `${switchDescription} without historyChanged`,
+    );
     this.report.clientSwitches += 1;
     return true;
   }
@@ -267,10 +286,10 @@ class SuccessionRun extends HostGroup {
   }
 
   /** No open connection of a member may lead to a member of another lineage. */
-  protected handleStep({ host, serving }: SimNode, _before: RaftView, after: RaftView): void {
+  protected handleStep({ host, servingNode }: SimNode, _before: RaftView, after: RaftView): void {
     const { origin, configuration } = after;
-    if (serving === null || origin === null) return;
-    const { transport, listener } = serving.assembly;
+    if (servingNode === null || origin === null) return;
+    const { transport, listener } = servingNode.assembly;
     const outbound = configuration.voters.map((id) => transport.answerOf(id));
     const inbound = [...(listener?.connections ?? [])].map(({ remoteHello }) => remoteHello);
     const foreignHello = [...outbound, ...inbound].find(

@@ -15,8 +15,8 @@ export const MIB: number = 1024 * 1024;
 const VALUE_BYTES = MIB / 8;
 /** The client's default timeout. */
 const REPLY_TIMEOUT_MS = 5000;
-const RECOVERY_MS = 60_000;
-const SNAPSHOTS = {
+const RECOVERY_TIMEOUT_MS = 60_000;
+const SNAPSHOT_SETTINGS = {
   logBytes: SNAPSHOT_LOG_DEFAULT_BYTES,
   pieceMaxBytes: 256 * 1024,
   sendBytesPerSecond: 1e8,
@@ -44,13 +44,18 @@ export class DiskFaultHarness {
     this.cluster = new Deployment(testbed, { name: "main", hosts, etcd });
     for (const node of this.cluster.servers) {
       const device = new SimDevice();
-      node.settings = { ...node.settings, raft: RAFT_DEFAULTS, snapshots: SNAPSHOTS, device };
+      node.settings = {
+        ...node.settings,
+        raft: RAFT_DEFAULTS,
+        snapshots: SNAPSHOT_SETTINGS,
+        device,
+      };
     }
-    this.client = this.program("user").client;
+    this.client = this.createProgram("user").client;
   }
 
   /** Creates a simulated client process. */
-  program(name: string, endpoints: string[] = this.cluster.endpoints): SimProgram {
+  createProgram(name: string, endpoints: string[] = this.cluster.endpoints): SimProgram {
     return new SimProgram(name, this.testbed, this.testbed.random.fork(name), { endpoints });
   }
 
@@ -69,11 +74,15 @@ export class DiskFaultHarness {
   }
 
   async requireWithin(what: string, isDone: () => boolean, limitMs: number): Promise<void> {
-    const holds = await this.testbed.runUntil(isDone, limitMs);
-    requireInvariant(holds, "Liveness", () => `not within ${limitMs} ms: ${what}`);
+    const isDoneInTime = await this.testbed.runUntil(isDone, limitMs);
+    requireInvariant(isDoneInTime, "Liveness", () => `not within ${limitMs} ms: ${what}`);
   }
 
-  async awaitWithin<T>(what: string, work: Promise<T>, limitMs: number = RECOVERY_MS): Promise<T> {
+  async awaitWithin<T>(
+    what: string,
+    work: Promise<T>,
+    limitMs: number = RECOVERY_TIMEOUT_MS,
+  ): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([work]).then(() => (isSettled = true));
     await this.requireWithin(what, () => isSettled, limitMs);
@@ -87,11 +96,13 @@ export class DiskFaultHarness {
     return result;
   }
 
-  /** Writes `bytes` in total, cycling through `keys` distinct keys. */
-  async write(prefix: string, bytes: number, keys: number = Infinity): Promise<void> {
+  /** Writes `bytes` in total, cycling through `keyCount` distinct keys. */
+  async write(prefix: string, bytes: number, keyCount: number = Infinity): Promise<void> {
     const value = new Uint8Array(VALUE_BYTES);
     for (let count = 0; count * VALUE_BYTES < bytes; count += 4) {
-      const puts = [0, 1, 2, 3].map((at) => this.client.put(prefix + ((count + at) % keys), value));
+      const puts = [0, 1, 2, 3].map((at) =>
+        this.client.put(prefix + ((count + at) % keyCount), value),
+      );
       await Promise.all(puts);
     }
   }
@@ -113,7 +124,7 @@ export class DiskFaultHarness {
     await this.requireWithin(
       "all are healthy",
       () => this.cluster.servers.every(isHealthy),
-      RECOVERY_MS,
+      RECOVERY_TIMEOUT_MS,
     );
     await this.requireSuccess("a put", this.client.put("probe", ""));
   }
@@ -122,9 +133,9 @@ export class DiskFaultHarness {
    * Requires that a linearizable read at `node` through etcd's API gets a prompt reply, even if it
    * is an error.
    */
-  async requireReply({ serving, id }: SimNode): Promise<void> {
-    assert(serving !== null, `${id} is down`);
-    const call = new SimCall(new FrontEnd(serving).connect("reader"), null);
+  async requireReply({ servingNode, id }: SimNode): Promise<void> {
+    assert(servingNode !== null, `${id} is down`);
+    const call = new SimCall(new FrontEnd(servingNode).connect("reader"), null);
     const read = call.unary("Range", { key: Buffer.from("probe") });
     await this.awaitWithin(`${id} replies to a read`, read, REPLY_TIMEOUT_MS);
   }

@@ -18,7 +18,7 @@ export type DiskFault =
 type Scenario = (harness: DiskFaultHarness, random: SeededRandom) => Promise<void>;
 
 /** The longest that a bulk load may delay another client's small write. */
-const SMALL_WRITE_MS = 2500;
+const SMALL_WRITE_MAX_MS = 2500;
 /**
  * Upper bound on a log's size. It allows for:
  * - entries that are kept although the last snapshot covers them,
@@ -46,11 +46,11 @@ const foreignFile: Scenario = async (harness, random) => {
   await harness.deleteAndCompact("spare/");
   await testbed.runFor(3000);
   if (random.chance(0.3)) await restart(harness, lowOnSpace);
-  const failed = random.pick([leader, healthyFollower]);
-  failed.crash();
+  const crashedNode = random.pick([leader, healthyFollower]);
+  crashedNode.crash();
   await harness.requireSuccess("a delete that a majority can store", client.delete("data/0"));
   await harness.requireSuccess("a read", client.get("data/1"));
-  failed.start();
+  crashedNode.start();
   deviceOf(lowOnSpace).otherProgramsBytes = 0;
   await harness.requireHealthy();
 };
@@ -93,7 +93,7 @@ const stuckMember: Scenario = async (harness, random) => {
 const lostSnapshots: Scenario = async (harness, random) => {
   await harness.requireSuccess("a load", harness.write("data/", MIB));
   await harness.testbed.runFor(2000);
-  for (const node of harness.leaderAndFollowers) node.serving?.assembly.driver.takeSnapshot();
+  for (const node of harness.leaderAndFollowers) node.servingNode?.assembly.driver.takeSnapshot();
   await harness.testbed.runFor(500);
   if (random.chance(0.5)) await harness.requireSuccess("a put", harness.client.put("later", ""));
   const devices = harness.leaderAndFollowers.slice(random.below(3)).map(deviceOf);
@@ -116,23 +116,26 @@ const slowSnapshots: Scenario = async (harness, random) => {
     leaderAndFollowers.slice(1),
   ]);
   for (const node of slowNodes) deviceOf(node).bytesPerMs.snapshots = 600;
-  for (const node of leaderAndFollowers) node.serving?.assembly.driver.takeSnapshot();
+  for (const node of leaderAndFollowers) node.servingNode?.assembly.driver.takeSnapshot();
   const endMs = testbed.nowMs + 9000;
   const value = new Uint8Array(random.pick([12_000, 100_000]));
-  const bulk = harness.program("bulk").client;
+  const bulkClient = harness.createProgram("bulk").client;
   const writers = Array.from({ length: 24 }, async (_, at) => {
     while (testbed.nowMs < endMs) {
       const key = `hot/${at}`;
       // A value in a transaction's comparison takes space in the log, but not in the store.
       await (at % 2 === 0
-        ? bulk.put(key, value)
-        : bulk.txn({ compare: [compare(key, "value", "=", value)], success: [op.put(key, "")] }));
+        ? bulkClient.put(key, value)
+        : bulkClient.txn({
+            compare: [compare(key, "value", "=", value)],
+            success: [op.put(key, "")],
+          }));
     }
   });
   const load = Promise.all(writers);
   load.catch(() => undefined);
   while (testbed.nowMs < endMs) {
-    await harness.awaitWithin("a small write", client.put("flag", ""), SMALL_WRITE_MS);
+    await harness.awaitWithin("a small write", client.put("flag", ""), SMALL_WRITE_MAX_MS);
     await testbed.runFor(100);
     const isBounded = leaderAndFollowers.every(({ disk }) => disk.sizeBytes() < LOG_MAX_BYTES);
     requireInvariant(isBounded, "Bounded Windows", () => "a log outgrows its allowance");
@@ -141,7 +144,7 @@ const slowSnapshots: Scenario = async (harness, random) => {
   for (const node of leaderAndFollowers) await harness.requireReply(node);
 };
 
-const FAULTS: Record<DiskFault, Scenario> = {
+const SCENARIO_BY_FAULT: Record<DiskFault, Scenario> = {
   foreignFile,
   smallDisks,
   stuckMember,
@@ -172,6 +175,6 @@ export async function simulateDiskFault(
     const harness = new DiskFaultHarness(testbed);
     harness.cluster.start();
     await harness.requireHealthy();
-    await FAULTS[fault](harness, testbed.random.fork("faults"));
+    await SCENARIO_BY_FAULT[fault](harness, testbed.random.fork("faults"));
   });
 }

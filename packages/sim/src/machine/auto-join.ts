@@ -4,16 +4,16 @@ import {
 } from "@quorate/node/internal/founding/founding-assembly";
 import type { WaitingNode } from "@quorate/node/internal/founding/waiting-node";
 import { ContradictionError } from "@quorate/node/internal/raft/index";
-import { CopyWriter } from "@quorate/node/internal/recovery/copy-writer";
+import { RecoveryBackupWriter } from "@quorate/node/internal/recovery/recovery-backup-writer";
 import { SealedNode } from "@quorate/node/internal/recovery/sealed-node";
 import { PortSecurity } from "@quorate/node/internal/security/port-security";
 import { PORT_LIMITS } from "@quorate/node/internal/server/assembly-options";
 import { SIM_PORT, createProcessContext } from "../network/sim-fabric.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 import type { AutoJoinHooks } from "../network/sim-fabric.ts";
-import type { Boot } from "./node-settings.ts";
+import type { BootContext } from "./node-settings.ts";
 
-const SYNC_MS = 1;
+const DISK_SYNC_MS = 1;
 
 interface Machine {
   readonly volume: SimVolume;
@@ -34,9 +34,9 @@ export class AutoJoin {
   /** The process's latest log message about joining the cluster. */
   lastJoinLog = "";
   readonly #machine: Machine;
-  readonly #boot: Boot;
+  readonly #boot: BootContext;
 
-  constructor(machine: Machine, boot: Boot) {
+  constructor(machine: Machine, boot: BootContext) {
     this.#machine = machine;
     this.#boot = boot;
   }
@@ -45,16 +45,21 @@ export class AutoJoin {
    * Runs the production `WaitingNode` until the volume holds a member's data, or the process dies.
    * A waiting node is a server that is not yet a member of a cluster.
    */
-  async wait(): Promise<void> {
+  async runUntilMember(): Promise<void> {
     const { settings, process, isAlive } = this.#boot;
     while (isAlive() && this.#machine.volume.member === null) {
       const { volume } = this.#machine;
       const context = this.#createContext();
-      const plaintext = { clusterId: context.identity.clusterId, tls: null, isSecure: false };
-      const security = new PortSecurity({ ...context, ...plaintext });
-      volume.stage.afterSync = () => new Promise((resolve) => process.after(SYNC_MS, resolve));
-      const sealed = this.#sealedNode(volume);
-      const waiting = assembleWaitingNode({ ...context, sealed, security, directory: volume });
+      const plaintextOptions = {
+        clusterId: context.identity.clusterId,
+        tls: null,
+        isSecure: false,
+      };
+      const security = new PortSecurity({ ...context, ...plaintextOptions });
+      volume.stage.waitForSync = () =>
+        new Promise((resolve) => process.after(DISK_SYNC_MS, resolve));
+      const sealedNode = this.#createSealedNode(volume);
+      const waiting = assembleWaitingNode({ ...context, sealedNode, security, directory: volume });
       this.waitingNode = waiting.node;
       if (!isAlive()) return;
       const listener = await waiting.listen(settings.machine, SIM_PORT);
@@ -71,13 +76,13 @@ export class AutoJoin {
     return {
       options: {
         log: context.log,
-        port: context.port,
+        portLimits: context.port,
         sealing: { name: settings.name, store: volume, onSealed: () => this.#restart() },
-        onReplaced: () => {
+        onClusterReplaced: () => {
           volume.isSuperseded = true;
           exit();
         },
-        onContradicted: (evidence) => {
+        onCommittedLogConflict: (evidence) => {
           if (!this.#machine.expectsLogDivergence) throw new ContradictionError(evidence);
           exit();
         },
@@ -95,12 +100,18 @@ export class AutoJoin {
    * recovery. It gets the same simulated sync delay as `stage`, the volume's staging area for
    * restores.
    */
-  #sealedNode({ sealedData, stage }: SimVolume): SealedNode | undefined {
+  #createSealedNode({ sealedData, stage }: SimVolume): SealedNode | undefined {
     if (sealedData === null) return undefined;
     const { clock, log } = this.#createContext();
-    sealedData.afterSync = stage.afterSync;
+    sealedData.waitForSync = stage.waitForSync;
     const wallMs = (): number => Math.round(clock.nowMs());
-    const copyWriter = new CopyWriter({ sealedData, application: null, clock, log, wallMs });
+    const copyWriter = new RecoveryBackupWriter({
+      sealedData,
+      application: null,
+      clock,
+      log,
+      wallMs,
+    });
     return new SealedNode({ sealedData, copyWriter, log, onUnsealed: () => this.#restart() });
   }
 
@@ -109,7 +120,7 @@ export class AutoJoin {
    * but keeps no in-memory state, so the effect is the same.
    */
   #restart(): void {
-    this.#boot.process.after(SYNC_MS, () => {
+    this.#boot.process.after(DISK_SYNC_MS, () => {
       this.#boot.exit();
       this.#machine.start();
     });
@@ -118,11 +129,11 @@ export class AutoJoin {
   #createContext() {
     const { world, settings, random } = this.#boot;
     const { name, machine, initialCluster, autoReplaceMs } = settings;
-    const record = (_fields: unknown, text = ""): void => {
+    const recordLogLine = (_fields: unknown, text = ""): void => {
       if (/to join:|joining:|was admitted/u.test(text)) this.lastJoinLog = text;
       world.trace.record("log", machine, text);
     };
-    const log = { debug: () => undefined, info: record, warn: record };
+    const log = { debug: () => undefined, info: recordLogLine, warn: recordLogLine };
     const nodeOptions = {
       nodeId: name,
       initialCluster,

@@ -12,7 +12,7 @@ import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
 import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import type { MemoryBudget } from "@quorate/node/internal/budget/memory-budget";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import { RAFT_DEFAULTS } from "@quorate/node/internal/raft/index";
 import type { NodeAssembly } from "@quorate/node/internal/server/node-assembly";
 import type { CreateClient } from "../clients/create-client.ts";
@@ -59,11 +59,11 @@ export interface SimWorld {
   readonly scheduler: SimScheduler;
   readonly promises: PromiseLoop;
   readonly random: SeededRandom;
-  readonly parts: NodeParts;
+  readonly componentOverrides: NodeParts;
   /** Byte streams; null if the run sends whole messages over `network`. */
   readonly streams: SimStreams | null;
   readonly network?: SimNetwork;
-  readonly leaseTimes?: LeaseTimeChecker;
+  readonly leaseTimeChecker?: LeaseTimeChecker;
   readonly trace: Trace;
   readonly coverage: Coverage;
 }
@@ -102,7 +102,7 @@ interface NodeTuning {
   readonly clockRate: number;
   readonly diskSpeed: () => DiskSpeed;
   /** Mean duration of one event loop iteration. */
-  readonly turnMeanUs: () => number;
+  readonly loopIterationMeanUs: () => number;
   /** The directory of a real database; null to use the storage model. */
   readonly directory: SqliteDirectory | null;
 }
@@ -116,10 +116,10 @@ export const NODE_DEFAULTS: NodeTuning = {
   tickIntervalMs: 10,
   snapshots: { logBytes: 10_000, pieceMaxBytes: 4000, sendBytesPerSecond: 1e7, damageChance: 0 },
   sessionTtlMs: SESSION_TTL_DEFAULT_MS,
-  storeLimits: STORE_LIMITS,
+  storeLimits: DEFAULT_STORE_LIMITS,
   clockRate: 1,
   diskSpeed: () => HEALTHY_DISK,
-  turnMeanUs: () => 0,
+  loopIterationMeanUs: () => 0,
   directory: null,
 };
 
@@ -132,7 +132,7 @@ export interface NodeSettings extends NodeTuning {
   /** The host name on the simulated network. */
   readonly machine: string;
   /** Distinguishes successive nodes at the same address. Default: `machine`. */
-  readonly serial?: string;
+  readonly instanceId?: string;
   /** Default: the machine's address. */
   readonly advertisedAddress?: string;
   readonly clusterId?: string;
@@ -157,9 +157,9 @@ export interface NodeSettings extends NodeTuning {
    */
   readonly servesEtcd?: boolean;
   /** Creates the application state machine of each process. Default: none. */
-  readonly applicationOf?: (boot: Boot) => AnyApplication;
+  readonly createApplication?: (boot: BootContext) => AnyApplication;
   /** Creates an additional driver observer for each process, which is notified after the checkers. */
-  readonly observerOf?: (machine: KvStateMachine) => DriverObserver<KvResult>;
+  readonly createObserver?: (machine: KvStateMachine) => DriverObserver<KvResult>;
   readonly onServing?: (node: ServingNode, machine: KvStateMachine) => void;
   readonly onSyncStarted?: (durationUs: number) => void;
   /** Called when a write or a sync has failed. Must end the process. Default: crashes the node. */
@@ -167,7 +167,7 @@ export interface NodeSettings extends NodeTuning {
 }
 
 /** One start of a node: the context that its process has before it opens any data. */
-export interface Boot {
+export interface BootContext {
   readonly world: SimWorld;
   readonly settings: NodeSettings;
   readonly bootId: string;

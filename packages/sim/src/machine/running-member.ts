@@ -14,9 +14,9 @@ import { messageFabric, streamFabric } from "../network/sim-fabric.ts";
 import type { SimProcess } from "./sim-process.ts";
 import { matchesSnapshotId, SimSnapshotStore } from "../disk/sim-snapshot-store.ts";
 import type { CrashableStorage, SimStorageContext } from "../disk/sim-storage.ts";
-import { FULL_RETRY_MS, SimStorage } from "../disk/sim-storage.ts";
+import { DISK_FULL_RETRY_MS, SimStorage } from "../disk/sim-storage.ts";
 import { SqliteSimStorage } from "../disk/sqlite-sim-storage.ts";
-import type { Boot } from "./node-settings.ts";
+import type { BootContext } from "./node-settings.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
 import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
@@ -37,12 +37,12 @@ export class RunningMember {
   isReady = false;
   /** Membership changes that were requested but not yet processed. */
   pendingChanges = 0;
-  readonly #boot: Boot;
+  readonly #boot: BootContext;
   readonly #fullDiskChecker: FullDiskChecker;
   #core: RaftCore | null = null;
 
   /** Starts from the disk's contents. Throws `StorageError` if they are damaged. */
-  constructor(boot: Boot, data: MemberData, autoJoinHooks?: AutoJoinHooks) {
+  constructor(boot: BootContext, data: MemberData, autoJoinHooks?: AutoJoinHooks) {
     const { world, settings, process, random } = boot;
     this.#boot = boot;
     this.data = data;
@@ -56,7 +56,8 @@ export class RunningMember {
     this.storage = this.#createStorage(random.fork("disk"));
     data.identity.recordBoot(this.storage.bootNumber);
     this.stateMachine =
-      world.parts.createStateMachine?.() ?? new KvStateMachine(settings.applicationOf?.(boot));
+      world.componentOverrides.createStateMachine?.() ??
+      new KvStateMachine(settings.createApplication?.(boot));
     const components = this.#createComponents();
     this.fabric =
       world.streams === null ? messageFabric(components) : streamFabric(components, autoJoinHooks);
@@ -64,7 +65,7 @@ export class RunningMember {
   }
 
   /** Restores the state, and then listens. */
-  begin(): void {
+  restoreAndListen(): void {
     const { lastIncludedIndex } = this.data.disk.snapshot;
     const { fabric, stateMachine } = this;
     this.driver.restore(() => {
@@ -111,9 +112,9 @@ export class RunningMember {
   #createStorage(random: SeededRandom): CrashableStorage {
     const { world, settings } = this.#boot;
     const { directory, diskSpeed } = settings;
-    const create = (context: SimStorageContext): CrashableStorage =>
+    const createDefaultStorage = (context: SimStorageContext): CrashableStorage =>
       directory === null ? new SimStorage(context) : new SqliteSimStorage(context, directory);
-    return (world.parts.createStorage ?? create)({
+    return (world.componentOverrides.createStorage ?? createDefaultStorage)({
       disk: this.data.disk,
       process: this.process,
       scheduler: world.scheduler,
@@ -134,9 +135,9 @@ export class RunningMember {
   #createComponents(): NodeComponents {
     const { id, disk, identity } = this.data;
     const { settings, random } = this.#boot;
-    const { raft, diskSpeed, observerOf } = settings;
+    const { raft, diskSpeed, createObserver } = settings;
     const { stateMachine, storage } = this;
-    const checks = this.#createObserver();
+    const checkingObserver = this.#createObserver();
     return {
       ...this.#boot,
       config: { ...raft, nodeId: id },
@@ -148,24 +149,30 @@ export class RunningMember {
         identity,
         isFull: () => disk.trouble.isFull,
         afterSync: (done) => {
-          this.#whenWritten(1 + random.exponential(diskSpeed().syncMeanUs), done);
+          this.#simulateFileWrite(1 + random.exponential(diskSpeed().syncMeanUs), done);
         },
       },
-      observers: observerOf === undefined ? [checks] : [checks, observerOf(stateMachine)],
+      observers:
+        createObserver === undefined
+          ? [checkingObserver]
+          : [checkingObserver, createObserver(stateMachine)],
       createCore: this.#createCore,
     };
   }
 
   readonly #createCore: CreateCore = (...args) => {
     const { id, checker } = this.data;
-    const { parts } = this.#boot.world;
-    const core = (parts.createCore ?? ((...coreArgs) => new RaftCore(...coreArgs)))(...args);
+    const { componentOverrides } = this.#boot.world;
+    const core = (componentOverrides.createCore ?? ((...coreArgs) => new RaftCore(...coreArgs)))(
+      ...args,
+    );
     this.#core = core;
     checker.nodeStarted(id, core);
     // Skip the per-step checks for a deliberately broken core: they would fail first, leaving the
     // other checkers untested.
-    const checksSteps = parts.createCore === undefined || parts.judgesSteps === true;
-    if (checksSteps) checker.checkSteps(core, args[0]);
+    const checksSteps =
+      componentOverrides.createCore === undefined || componentOverrides.judgesSteps === true;
+    if (checksSteps) checker.startCheckingSteps(core, args[0]);
     return core;
   };
 
@@ -212,11 +219,13 @@ export class RunningMember {
     const { world, settings } = this.#boot;
     const { diskSpeed, snapshots } = settings;
     const create =
-      world.parts.createSnapshots ?? ((options): SnapshotStore => new SimSnapshotStore(options));
+      world.componentOverrides.createSnapshots ??
+      ((options): SnapshotStore => new SimSnapshotStore(options));
     return create({
       files: this.data.snapshots,
       current: () => this.data.disk.snapshot,
-      later: (done) => this.#whenWritten(1 + random.exponential(diskSpeed().syncMeanUs), done),
+      later: (done) =>
+        this.#simulateFileWrite(1 + random.exponential(diskSpeed().syncMeanUs), done),
       readLater: (done) => {
         world.scheduler.schedule(1 + random.exponential(diskSpeed().syncMeanUs), () => {
           this.process.deliver(done);
@@ -233,7 +242,7 @@ export class RunningMember {
    * `delayUs`, or longer while the disk is full or stalled. On a read-only disk, the node's storage
    * fails instead.
    */
-  #whenWritten(delayUs: number, done: () => void): void {
+  #simulateFileWrite(delayUs: number, done: () => void): void {
     const { world, isAlive } = this.#boot;
     world.scheduler.schedule(delayUs, () => {
       if (!isAlive()) return;
@@ -242,9 +251,9 @@ export class RunningMember {
       if (trouble.isReadOnly) {
         this.process.deliver(() => this.#storageFailed("a snapshot file cannot be written"));
       } else if (trouble.isFull) {
-        this.#whenWritten(FULL_RETRY_MS * 1000, done);
+        this.#simulateFileWrite(DISK_FULL_RETRY_MS * 1000, done);
       } else if (stallUs > 0) {
-        this.#whenWritten(Math.min(stallUs, FAULT_POLL_US), done);
+        this.#simulateFileWrite(Math.min(stallUs, FAULT_POLL_US), done);
       } else {
         this.process.deliver(done);
       }

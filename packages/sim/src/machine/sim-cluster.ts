@@ -8,7 +8,7 @@ import { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import { LeaseTimeChecker } from "../checkers/lease-times.ts";
 import { LockLedger } from "../checkers/lock-ledger.ts";
 import { PromiseLoop } from "./promise-loop.ts";
-import { CALM_NETWORK, SimNetwork } from "../network/sim-network.ts";
+import { HEALTHY_NETWORK, SimNetwork } from "../network/sim-network.ts";
 import type { NodeParts, SnapshotSettings, SimWorld, NodeSettings } from "./node-settings.ts";
 import { SimNode } from "./sim-node.ts";
 import { SimStreams } from "../network/sim-streams.ts";
@@ -32,7 +32,7 @@ const RESTART_MEAN_US = 200_000;
 
 /** Interval between checks of a condition while the cluster runs. */
 const POLL_INTERVAL_US = 5_000;
-const TRANSFER_POLL_US = 1_000_000;
+const SNAPSHOT_PROGRESS_POLL_US = 1_000_000;
 
 /**
  * Minimum snapshot send rate, in bytes per second, for runs whose store keeps old revisions and so
@@ -41,9 +41,9 @@ const TRANSFER_POLL_US = 1_000_000;
 const SNAPSHOT_RATE_MIN = 100_000;
 
 /** Maximum clock drift with lease reads, in thousandths. */
-const LEASE_DRIFT_MAX = 47;
+const LEASE_READ_DRIFT_MAX_PER_MILLE = 47;
 /** Without lease reads, clocks run at half to double speed. */
-const DRIFT_MAX = 2;
+const CLOCK_RATE_MAX = 2;
 
 export interface SimClusterOptions {
   readonly plan: SimulationPlan;
@@ -58,7 +58,7 @@ export class SimCluster implements SimWorld {
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly coverage: Coverage = new Coverage();
   readonly checker: ClusterChecker;
-  readonly leaseTimes: LeaseTimeChecker;
+  readonly leaseTimeChecker: LeaseTimeChecker;
   /**
    * Checks the guarantees of client locks. Null if clocks drift or jump in this run, because the
    * guarantees then do not hold.
@@ -69,13 +69,13 @@ export class SimCluster implements SimWorld {
   readonly streams: SimStreams | null;
   readonly promises: PromiseLoop = new PromiseLoop();
   readonly random: SeededRandom;
-  readonly parts: NodeParts;
+  readonly componentOverrides: NodeParts;
   readonly #nodes: SimNode[] = [];
   readonly #plan: SimulationPlan;
   readonly #crashRandom: SeededRandom;
   readonly #clockRandom: SeededRandom;
   /** The folder of the nodes' real SQLite databases. Null if storage is simulated in memory. */
-  readonly #folder: string | null;
+  readonly #sqliteFolder: string | null;
   readonly #powerRandom: SeededRandom;
   #haveFaultsEnded = false;
 
@@ -89,38 +89,38 @@ export class SimCluster implements SimWorld {
         ? null
         : new SimStreams(this.scheduler, random.fork("streams"), this, plan.streams);
     this.checker = new ClusterChecker(this.coverage, plan.configuration, plan.raft);
-    this.leaseTimes = new LeaseTimeChecker(
+    this.leaseTimeChecker = new LeaseTimeChecker(
       this.coverage,
       () => this.scheduler.nowUs,
       maxClockRate(plan),
     );
     this.locks = maxClockRate(plan) === 1 ? new LockLedger() : null;
-    this.checker.history.store.model.onLeaseEnded = (lease, term) => {
-      this.leaseTimes.checkExpiry(lease, term);
+    this.checker.history.store.model.onLeaseExpired = (lease, term) => {
+      this.leaseTimeChecker.checkExpiry(lease, term);
       this.locks?.leaseEnded(lease.id);
     };
     this.random = random;
-    this.parts = parts;
+    this.componentOverrides = parts;
     this.#crashRandom = random.fork("crashes");
     this.#clockRandom = random.fork("clocks");
     // A storage supplied by a test uses no files.
     const hasFiles = plan.usesSqlite && parts.createStorage === undefined;
-    this.#folder = hasFiles ? makeSimulationFolder() : null;
+    this.#sqliteFolder = hasFiles ? makeSimulationFolder() : null;
     if (hasFiles) this.coverage.add("sqliteRuns");
     if (plan.thinLinks !== null) this.coverage.add("thinRuns");
     else if (plan.streams !== null) this.coverage.add("streamRuns");
     this.#powerRandom = random.fork("power");
-    for (const id of plan.configuration.voters) this.#add(id, plan.configuration);
+    for (const id of plan.configuration.voters) this.#createNode(id, plan.configuration);
     if (this.nodes.length % 2 === 0) this.coverage.add("evenSizedClusters");
   }
 
   /** Stops the nodes that use real files, and removes the files. */
   dispose(): void {
-    if (this.#folder === null) return;
+    if (this.#sqliteFolder === null) return;
     try {
       for (const node of this.#nodes) if (node.isRunning) node.crash(true, 0);
     } finally {
-      rmSync(this.#folder, { recursive: true, force: true });
+      rmSync(this.#sqliteFolder, { recursive: true, force: true });
     }
   }
 
@@ -131,7 +131,7 @@ export class SimCluster implements SimWorld {
 
   /** Creates a server with an empty disk. It is down, and not a member. */
   addNode(): SimNode {
-    return this.#add(`n${this.#nodes.length + 1}`, configurationOf({ voters: [] }));
+    return this.#createNode(`n${this.#nodes.length + 1}`, configurationOf({ voters: [] }));
   }
 
   /** The running node that leads in the highest term, or null. */
@@ -186,7 +186,9 @@ export class SimCluster implements SimWorld {
     const lostBatches = node.crash(hasPower, survivingBatches, (unsyncedBytes) =>
       isTorn ? this.#randomTornWrite(unsyncedBytes) : null,
     );
-    if (this.#plan.faults.has("damage") && this.#crashRandom.chance(0.3)) this.#damage(node);
+    if (this.#plan.faults.has("damage") && this.#crashRandom.chance(0.3)) {
+      this.#corruptLogOrSnapshot(node);
+    }
     if (!this.#plan.faults.has("peerDown") || this.streams !== null) return lostBatches;
     for (const other of this.nodes) {
       if (other === node || this.#crashRandom.chance(0.2)) continue;
@@ -229,7 +231,7 @@ export class SimCluster implements SimWorld {
   endFaults(): void {
     this.trace.record("calm", null, 0);
     this.#haveFaultsEnded = true;
-    this.network.faults = CALM_NETWORK;
+    this.network.faults = HEALTHY_NETWORK;
     this.network.unblockAll();
     this.streams?.endFaults();
     for (const node of this.nodes) {
@@ -284,7 +286,7 @@ export class SimCluster implements SimWorld {
     const maxReceived = new Map(this.#nodes.map((node) => [node, node.receivedSnapshotBytes()]));
     let endUs = this.scheduler.nowUs + limitUs;
     while (this.scheduler.nowUs < endUs) {
-      if (await this.runUntil(isDone, TRANSFER_POLL_US)) return true;
+      if (await this.runUntil(isDone, SNAPSHOT_PROGRESS_POLL_US)) return true;
       for (const node of this.#nodes) {
         const bytes = node.receivedSnapshotBytes();
         if (bytes <= (maxReceived.get(node) ?? 0)) continue;
@@ -308,7 +310,7 @@ export class SimCluster implements SimWorld {
     else await this.promises.repeat(step);
   }
 
-  #add(nodeId: NodeId, configuration: Configuration): SimNode {
+  #createNode(nodeId: NodeId, configuration: Configuration): SimNode {
     const plan = this.#plan;
     const settings: NodeSettings = {
       name: nodeId,
@@ -322,10 +324,12 @@ export class SimCluster implements SimWorld {
       tickIntervalMs: plan.tickIntervalMs,
       clockRate: this.#randomClockRate(),
       diskSpeed: () => (this.#haveFaultsEnded ? HEALTHY_DISK : plan.disk),
-      turnMeanUs: () => (this.#haveFaultsEnded ? 0 : plan.loopIterationMeanUs),
+      loopIterationMeanUs: () => (this.#haveFaultsEnded ? 0 : plan.loopIterationMeanUs),
       onSyncStarted: (durationUs) => this.#maybeCrashDuringSync(node, durationUs),
       directory:
-        this.#folder === null ? null : new SqliteDirectory(this.#folder, nodeId, configuration),
+        this.#sqliteFolder === null
+          ? null
+          : new SqliteDirectory(this.#sqliteFolder, nodeId, configuration),
       onStorageFailed: () => {
         this.#killProcess(node);
         this.scheduler.schedule(this.#crashRandom.exponential(RESTART_MEAN_US), () => {
@@ -353,9 +357,13 @@ export class SimCluster implements SimWorld {
     if (!faults.has("clockDrift")) return 1;
     this.coverage.add("clocksDrifting");
     if (raft.leaseReads) {
-      return 1 + this.#clockRandom.between(-LEASE_DRIFT_MAX, LEASE_DRIFT_MAX) / 1000;
+      return (
+        1 +
+        this.#clockRandom.between(-LEASE_READ_DRIFT_MAX_PER_MILLE, LEASE_READ_DRIFT_MAX_PER_MILLE) /
+          1000
+      );
     }
-    return DRIFT_MAX ** (this.#clockRandom.between(-1000, 1000) / 1000);
+    return CLOCK_RATE_MAX ** (this.#clockRandom.between(-1000, 1000) / 1000);
   }
 
   /** Simulates a torn write: after a crash, a file may have its new length without its new contents. */
@@ -371,7 +379,7 @@ export class SimCluster implements SimWorld {
    * Corrupts a server's log or its snapshot. A server truncates a corrupt log, and cannot start
    * with a corrupt snapshot. Does nothing unless the other servers form a quorum without this one.
    */
-  #damage(node: SimNode): void {
+  #corruptLogOrSnapshot(node: SimNode): void {
     const { disk } = node;
     if (!this.#canAffordToLose(node)) return;
     if (this.#crashRandom.chance(0.15)) {
@@ -384,13 +392,13 @@ export class SimCluster implements SimWorld {
       }
       return;
     }
-    if (this.#folder !== null) {
+    if (this.#sqliteFolder !== null) {
       if (node.corruptDatabase(this.#crashRandom)) this.coverage.add("databasesRotten");
       return;
     }
-    const first = disk.snapshot.lastIncludedIndex + 1;
-    if (disk.lastIndex < first) return;
-    const index = this.#crashRandom.between(first, disk.lastIndex);
+    const firstLogIndex = disk.snapshot.lastIncludedIndex + 1;
+    if (disk.lastIndex < firstLogIndex) return;
+    const index = this.#crashRandom.between(firstLogIndex, disk.lastIndex);
     this.trace.record("damage", node.id, index);
     this.coverage.add("disksDamaged");
     disk.damage(index);
@@ -424,5 +432,5 @@ function snapshotSettings({ snapshots, store }: SimulationPlan): SnapshotSetting
 function maxClockRate({ faults, raft }: SimulationPlan): number | null {
   if (faults.has("clockJump") && !raft.leaseReads) return null;
   if (!faults.has("clockDrift")) return 1;
-  return raft.leaseReads ? 1 + LEASE_DRIFT_MAX / 1000 : DRIFT_MAX;
+  return raft.leaseReads ? 1 + LEASE_READ_DRIFT_MAX_PER_MILLE / 1000 : CLOCK_RATE_MAX;
 }

@@ -31,7 +31,7 @@ import { canRestore } from "../disk/forged-snapshot.ts";
 import { SimWatch } from "../clients/sim-watch.ts";
 import { RunningMember } from "./running-member.ts";
 import type { TornWrite } from "../disk/sim-snapshot-store.ts";
-import type { SimWorld, Boot, NodeSettings, ServingNode } from "./node-settings.ts";
+import type { SimWorld, BootContext, NodeSettings, ServingNode } from "./node-settings.ts";
 import { SimProposer } from "./sim-proposer.ts";
 import { incarnationOf } from "../disk/sim-identity.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
@@ -63,10 +63,10 @@ export class SimNode {
    * The context of the current process, such as its clock and random source. Null while the node is
    * down.
    */
-  #boot: Boot | null = null;
+  #processContext: BootContext | null = null;
   #autoJoin: AutoJoin | null = null;
   /** Null while the node is down, or has no data and is waiting to join a cluster. */
-  #running: RunningMember | null = null;
+  #runningMember: RunningMember | null = null;
   #startCount = 0;
   #isDataLost = false;
   #isCorrupted = false;
@@ -102,19 +102,19 @@ export class SimNode {
 
   /** Null while the node is down. */
   get process(): SimProcess | null {
-    return this.#boot?.process ?? null;
+    return this.#processContext?.process ?? null;
   }
 
   /**
    * The node's networked server. Null unless the node is running as a member and the run simulates
    * connections as byte streams, instead of delivering whole messages.
    */
-  get serving(): ServingNode | null {
-    return this.#running?.fabric.serving ?? null;
+  get servingNode(): ServingNode | null {
+    return this.#runningMember?.fabric.serving ?? null;
   }
 
   get isRunning(): boolean {
-    return this.#boot !== null;
+    return this.#processContext !== null;
   }
 
   get isPaused(): boolean {
@@ -122,7 +122,7 @@ export class SimNode {
   }
 
   get isLeader(): boolean {
-    return this.#running?.driver.live.role === "leader";
+    return this.#runningMember?.driver.live.role === "leader";
   }
 
   /** This process's latest log message about joining the cluster. */
@@ -131,7 +131,7 @@ export class SimNode {
   }
 
   status(): NodeStatus | null {
-    return this.serving?.assembly.status() ?? null;
+    return this.servingNode?.assembly.status() ?? null;
   }
 
   /** The status of a running node that has no data and is waiting to join. Otherwise null. */
@@ -160,7 +160,7 @@ export class SimNode {
    * wiped or damaged: the queued configuration may need it for a quorum.
    */
   get isPausedWithPendingChange(): boolean {
-    return this.isPaused && (this.#running?.pendingChanges ?? 0) > 0;
+    return this.isPaused && (this.#runningMember?.pendingChanges ?? 0) > 0;
   }
 
   /** Whether the node still has every entry that it acknowledged, and so counts in an election. */
@@ -173,9 +173,9 @@ export class SimNode {
    * and reject an empty directory under its name.
    */
   wipe(): void {
-    assert(this.#running === null, `${this.id} is still running`);
+    assert(this.#runningMember === null, `${this.id} is still running`);
     this.#world.trace.record("wipe", this.id, 0);
-    if (this.#world.parts.admitsWiped === true) {
+    if (this.#world.componentOverrides.admitsWiped === true) {
       this.disk.wipe(this.data.plan.configuration);
       this.data.snapshots.keepOnly(0, 0);
     } else {
@@ -214,13 +214,13 @@ export class SimNode {
 
   /** The core's state, or null while the node is down. */
   view(): RaftView | null {
-    return this.#running?.driver.view() ?? null;
+    return this.#runningMember?.driver.view() ?? null;
   }
 
   /** What the state machine has applied, and its hash; null while the node is down. */
   appliedState(): { readonly lastApplied: number; readonly stateHash: string } | null {
-    if (this.#running === null) return null;
-    const { driver, stateMachine } = this.#running;
+    if (this.#runningMember === null) return null;
+    const { driver, stateMachine } = this.#runningMember;
     return { lastApplied: driver.lastApplied, stateHash: stateMachine.stateHash() };
   }
 
@@ -234,18 +234,18 @@ export class SimNode {
       return;
     }
     trace.record("start", this.host, ++this.#startCount);
-    streams?.up(this.host);
-    const boot = this.#createBoot();
-    this.#boot = boot;
+    streams?.bringHostUp(this.host);
+    const boot = this.#createProcessContext();
+    this.#processContext = boot;
     if (this.settings.autoJoin === undefined) {
-      this.#serve(boot);
+      this.#startMember(boot);
       return;
     }
     const autoJoin = new AutoJoin(this, boot);
     this.#autoJoin = autoJoin;
     const run = async (): Promise<void> => {
-      await autoJoin.wait();
-      if (boot.isAlive()) this.#serve(boot);
+      await autoJoin.runUntilMember();
+      if (boot.isAlive()) this.#startMember(boot);
     };
     boot.process.after(0, () => void run().catch((error) => promises.fail(error)));
   }
@@ -254,31 +254,31 @@ export class SimNode {
    * Kills the process and drops the page cache. Returns the number of write batches lost.
    * @param hasPower If the machine still has power, its connections close immediately. Otherwise
    * they stay half open.
-   * @param survivors How many unsynced batches had reached the disk. Default: a random number.
-   * @param tear Decides what survives of a partly received snapshot.
+   * @param batchesToKeep How many unsynced batches had reached the disk. Default: a random number.
+   * @param tearSnapshotWrite Decides what survives of a partly received snapshot.
    */
   crash(
     hasPower = true,
-    survivors?: number,
-    tear?: (unsyncedBytes: number) => TornWrite | null,
+    batchesToKeep?: number,
+    tearSnapshotWrite?: (unsyncedBytes: number) => TornWrite | null,
   ): number {
-    const [boot, running] = [this.#boot, this.#running];
+    const [boot, running] = [this.#processContext, this.#runningMember];
     if (boot === null) return 0;
     const unsynced = running?.data.disk.unsyncedBatches ?? 0;
-    const survivingBatches = survivors ?? boot.random.below(unsynced + 1);
+    const survivingBatches = batchesToKeep ?? boot.random.below(unsynced + 1);
     const lost = unsynced - survivingBatches;
     this.#world.trace.record("crash", this.host, lost, `loses ${lost} unsynced batches`);
     boot.process.kill();
     this.#autoJoin?.waitingNode?.stop();
     running?.storage.cut(survivingBatches);
     this.#world.network?.attach(this.id, null);
-    this.#world.streams?.down(this.host, hasPower);
-    [this.#boot, this.#autoJoin, this.#running] = [null, null, null];
+    this.#world.streams?.takeHostDown(this.host, hasPower);
+    [this.#processContext, this.#autoJoin, this.#runningMember] = [null, null, null];
     if (running === null) return 0;
     const { id, checker, disk, snapshots } = running.data;
     checker.nodeCrashed(id);
     const lostBatches = disk.crash(survivingBatches);
-    snapshots.crash(tear);
+    snapshots.crash(tearSnapshotWrite);
     return lostBatches;
   }
 
@@ -288,7 +288,7 @@ export class SimNode {
     this.#world.trace.record("swap disk", this.host, volume.member?.id ?? "blank");
     const previous = this.volume;
     this.volume = volume;
-    volume.isHidden = false;
+    volume.isMountedOver = false;
     return previous;
   }
 
@@ -303,7 +303,7 @@ export class SimNode {
       return;
     }
     this.#world.trace.record("mount", this.host, volume.member?.id ?? "blank");
-    [this.volume.isHidden, volume.isHidden] = [true, false];
+    [this.volume.isMountedOver, volume.isMountedOver] = [true, false];
     this.volume = volume;
   }
 
@@ -319,7 +319,7 @@ export class SimNode {
    */
   pause(stopsClock = false): void {
     this.#world.trace.record("pause", this.id, stopsClock ? 1 : 0);
-    this.#running?.leaseMonitor.paused();
+    this.#runningMember?.leaseMonitor.beforePause();
     this.process?.pause(stopsClock);
   }
 
@@ -330,13 +330,13 @@ export class SimNode {
 
   resume(): void {
     this.#world.trace.record("resume", this.id, 0);
-    this.#running?.leaseMonitor.resumed();
+    this.#runningMember?.leaseMonitor.beforeResume();
     this.process?.resume();
   }
 
   /** Notifies the node that it lost its connection to `peer`. */
   peerDown(peer: NodeId, refused: boolean): void {
-    this.#running?.fabric.peerDown(peer, refused);
+    this.#runningMember?.fabric.peerDown(peer, refused);
   }
 
   /**
@@ -377,7 +377,7 @@ export class SimNode {
       this.#proposers.get(running) ??
       new SimProposer(running, (clusterTimeMs) => {
         checkTimestamp(this.id, clusterTimeMs, running.stateMachine.clusterTimeMs);
-        this.#world.leaseTimes?.recordStamp(clusterTimeMs, running.driver.view().currentTerm);
+        this.#world.leaseTimeChecker?.recordStamp(clusterTimeMs, running.driver.view().currentTerm);
       });
     this.#proposers.set(running, proposer);
     return proposer;
@@ -401,8 +401,8 @@ export class SimNode {
 
   /** Bytes applied since the snapshot: the only part of the log that a new snapshot could cover. */
   appliedBytesAboveSnapshot(): number {
-    if (this.#running === null) return 0;
-    const { snapshotIndex, lastApplied } = this.#running.driver.view();
+    if (this.#runningMember === null) return 0;
+    const { snapshotIndex, lastApplied } = this.#runningMember.driver.view();
     const entriesSinceSnapshot = this.disk.entries.filter(
       ({ index }) => index > snapshotIndex && index <= lastApplied,
     );
@@ -411,7 +411,7 @@ export class SimNode {
 
   /** Size of the node's newest snapshot, or 0 if it has none or is down. */
   snapshotBytes(): number {
-    return this.#running?.driver.snapshotStatus().bytes ?? 0;
+    return this.#runningMember?.driver.snapshotStatus().bytes ?? 0;
   }
 
   /**
@@ -440,13 +440,13 @@ export class SimNode {
   }
 
   /** Opens a watch, as a connection would. Null if the node is not listening. */
-  watch(request: WatchRequest, readUs: () => number): SimWatch | null {
+  watch(request: WatchRequest, readDelayUs: () => number): SimWatch | null {
     const running = this.#listeningMember;
     const hub = running?.fabric.watches ?? null;
     if (running === null || hub === null) return null;
     const { stateMachine, process } = running;
     const { scheduler } = this.#world;
-    return new SimWatch({ hub, machine: stateMachine, process, scheduler }, request, readUs);
+    return new SimWatch({ hub, machine: stateMachine, process, scheduler }, request, readDelayUs);
   }
 
   #afterReadBarrier(done: (running: RunningMember, outcome: ReadOutcome) => void): boolean {
@@ -466,12 +466,12 @@ export class SimNode {
 
   /** Bytes stored so far of the snapshot that it is receiving. */
   receivedSnapshotBytes(): number {
-    return this.#running?.driver.snapshotStatus().receiving?.bytes ?? 0;
+    return this.#runningMember?.driver.snapshotStatus().receiving?.bytes ?? 0;
   }
 
   /** Whether it is writing a snapshot. */
   get isTakingSnapshot(): boolean {
-    return (this.#running?.driver.snapshotStatus().takingIndex ?? null) !== null;
+    return (this.#runningMember?.driver.snapshotStatus().takingIndex ?? null) !== null;
   }
 
   transferLeadership(target: NodeId | null, answer: (outcome: TransferOutcome) => void): void {
@@ -487,44 +487,48 @@ export class SimNode {
   }
 
   get #listeningMember(): RunningMember | null {
-    return this.#running?.isReady === true ? this.#running : null;
+    return this.#runningMember?.isReady === true ? this.#runningMember : null;
   }
 
-  #createBoot(): Boot {
+  #createProcessContext(): BootContext {
     const [world, settings] = [this.#world, this.settings];
-    const { serial = this.host, clockRate, turnMeanUs } = settings;
-    const random = world.random.fork(`node ${serial}`).fork(`life ${this.#startCount}`);
-    const turns = random.fork("turns");
-    const turnUs = (): number => turns.exponential(turnMeanUs());
+    const { instanceId = this.host, clockRate, loopIterationMeanUs } = settings;
+    const random = world.random.fork(`node ${instanceId}`).fork(`life ${this.#startCount}`);
+    const turnRandom = random.fork("turns");
+    const eventLoopTurnUs = (): number => turnRandom.exponential(loopIterationMeanUs());
     const process = new SimProcess(
       world.scheduler,
       clockRate,
-      () => this.#running?.checkAfterTurn(),
-      turnUs,
+      () => this.#runningMember?.checkAfterTurn(),
+      eventLoopTurnUs,
     );
     const clock =
-      world.parts.createClock?.(process) ??
+      world.componentOverrides.createClock?.(process) ??
       new SuspendAwareClock(process, () => process.uptimeMs());
-    const bootId = `${incarnationOf(serial)}-${this.#startCount}`;
+    const bootId = `${incarnationOf(instanceId)}-${this.#startCount}`;
     const isAlive = (): boolean => this.process === process;
     return { world, settings, bootId, process, clock, random, isAlive, exit: () => this.crash() };
   }
 
   /** Runs the member, unless its directory is damaged beyond what a start can repair. */
-  #serve(boot: Boot): void {
+  #startMember(boot: BootContext): void {
     try {
-      this.#running = new RunningMember(boot, this.data, this.#autoJoin?.createHooks(this.data));
+      this.#runningMember = new RunningMember(
+        boot,
+        this.data,
+        this.#autoJoin?.createHooks(this.data),
+      );
     } catch (error) {
-      this.#boot = null;
+      this.#processContext = null;
       const isRefused = error instanceof StorageError;
       if (!isRefused || this.settings.directory?.isCorrupted !== true) throw error;
       this.#world.trace.record("refused", this.host, "its directory is damaged");
-      this.#world.streams?.down(this.host, true);
+      this.#world.streams?.takeHostDown(this.host, true);
       this.#markLost();
       return;
     }
     this.#isCorrupted = false;
-    this.#running.begin();
+    this.#runningMember.restoreAndListen();
   }
 
   #markLost(): void {

@@ -10,7 +10,7 @@ const SUSPEND_OVERHEAD_US = 4000;
 /** The shortest suspension that stops the clock. A shorter one ends before the machine is asleep. */
 const SUSPENSION_MIN_US = 50_000;
 /** The resolution of the reported uptime. */
-const UPTIME_STEP_MS = 10;
+const UPTIME_RESOLUTION_MS = 10;
 
 /** The phases of an event loop turn, in order. */
 type LoopPhase = "timers" | "io" | "check";
@@ -25,33 +25,33 @@ export class SimProcess implements Clock {
   readonly #scheduler: SimScheduler;
   readonly #clockRate: number;
   readonly #afterCallback: () => void;
-  readonly #turnUs: () => number;
+  readonly #nextIoPhaseDurationUs: () => number;
   readonly #deferred: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
   #state: "running" | "paused" | "dead" = "running";
   /** Offset added to the clock: increased by jumps, and decreased by suspensions. */
   #offsetMs = 0;
   /** When the machine was suspended and its clock stopped; null while it runs. */
-  #clockStoppedUs: number | null = null;
+  #clockStoppedAtUs: number | null = null;
   #suspendedMs = 0;
   /** When the I/O phase of the latest event loop turn ends. Callbacks passed to `soon` run then. */
-  #turnEndUs = 0;
+  #ioPhaseEndUs = 0;
 
   /**
-   * `rate` is the speed of the clock: 1.1 runs 10% fast. `afterCallback` is called after each callback.
-   * `turnUs` returns how long the I/O phase of the next event loop turn lasts. Events that arrive
-   * during that phase are handled in the same turn.
+   * `rate` is the speed of the clock: 1.1 runs 10% fast. `afterCallback` is called after each
+   * callback. `nextIoPhaseDurationUs` returns how long the I/O phase of the next event loop turn
+   * lasts. Events that arrive during that phase are handled in the same turn.
    */
   constructor(
     scheduler: SimScheduler,
     rate: number,
     afterCallback: () => void,
-    turnUs: () => number = () => 0,
+    nextIoPhaseDurationUs: () => number = () => 0,
   ) {
     assert(rate > 0, `a clock that runs at ${rate}`);
     this.#scheduler = scheduler;
     this.#clockRate = rate;
     this.#afterCallback = afterCallback;
-    this.#turnUs = turnUs;
+    this.#nextIoPhaseDurationUs = nextIoPhaseDurationUs;
   }
 
   get isPaused(): boolean {
@@ -59,20 +59,20 @@ export class SimProcess implements Clock {
   }
 
   nowMs(): number {
-    const atUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
+    const atUs = this.#clockStoppedAtUs ?? this.#scheduler.nowUs;
     return (atUs * this.#clockRate) / 1000 + this.#offsetMs;
   }
 
   /** Time since the machine booted, at the same clock rate, including time spent suspended. */
   bootMs(): number {
-    const stoppedUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
-    const stoppedMs = this.#toClockMs(this.#scheduler.nowUs - stoppedUs);
-    return this.nowMs() + this.#suspendedMs + stoppedMs;
+    const stoppedAtUs = this.#clockStoppedAtUs ?? this.#scheduler.nowUs;
+    const currentSuspensionMs = this.#toClockMs(this.#scheduler.nowUs - stoppedAtUs);
+    return this.nowMs() + this.#suspendedMs + currentSuspensionMs;
   }
 
   /** {@link bootMs} at the resolution that the system reports. */
   uptimeMs(): number {
-    return Math.floor(this.bootMs() / UPTIME_STEP_MS) * UPTIME_STEP_MS;
+    return Math.floor(this.bootMs() / UPTIME_RESOLUTION_MS) * UPTIME_RESOLUTION_MS;
   }
 
   /** Moves the clock forward, as after a suspension or a correction by the host. */
@@ -97,8 +97,8 @@ export class SimProcess implements Clock {
 
   soon(fn: () => void): void {
     const { nowUs } = this.#scheduler;
-    if (this.#turnEndUs <= nowUs) this.#turnEndUs = nowUs + this.#turnUs();
-    this.#scheduler.schedule(this.#turnEndUs - nowUs, () => this.#dispatch("check", fn));
+    if (this.#ioPhaseEndUs <= nowUs) this.#ioPhaseEndUs = nowUs + this.#nextIoPhaseDurationUs();
+    this.#scheduler.schedule(this.#ioPhaseEndUs - nowUs, () => this.#dispatch("check", fn));
   }
 
   /** Calls `fn` in this process, as an I/O event such as a message or a completed write. */
@@ -113,19 +113,19 @@ export class SimProcess implements Clock {
   pause(stopsClock = false): void {
     if (this.#state !== "running") return;
     this.#state = "paused";
-    if (stopsClock) this.#clockStoppedUs = this.#scheduler.nowUs;
+    if (stopsClock) this.#clockStoppedAtUs = this.#scheduler.nowUs;
   }
 
   resume(): void {
     if (this.#state !== "paused") return;
     this.#state = "running";
-    if (this.#clockStoppedUs !== null) {
-      const pausedUs = this.#scheduler.nowUs - this.#clockStoppedUs;
+    if (this.#clockStoppedAtUs !== null) {
+      const pausedUs = this.#scheduler.nowUs - this.#clockStoppedAtUs;
       const slept = pausedUs >= SUSPENSION_MIN_US;
       const stoppedMs = slept ? this.#toClockMs(pausedUs - SUSPEND_OVERHEAD_US) : 0;
       this.#offsetMs -= stoppedMs;
       this.#suspendedMs += stoppedMs;
-      this.#clockStoppedUs = null;
+      this.#clockStoppedAtUs = null;
     }
     for (const phase of ["timers", "io", "check"] as const) {
       for (const fn of this.#deferred[phase].splice(0)) {

@@ -24,14 +24,14 @@ export class Testbed implements SimWorld {
    * Replacement components for every node. A test supplies a broken one to prove that the checkers
    * catch it.
    */
-  readonly parts: NodeParts;
+  readonly componentOverrides: NodeParts;
 
   constructor(
     random: SeededRandom,
     onEvent: ((line: string) => void) | null = null,
     parts: NodeParts = {},
   ) {
-    this.parts = parts;
+    this.componentOverrides = parts;
     this.random = random;
     this.trace = new Trace(this.scheduler, onEvent);
     this.streams = new SimStreams(this.scheduler, random.fork("streams"), this, HEALTHY_STREAMS);
@@ -45,9 +45,9 @@ export class Testbed implements SimWorld {
    * Creates the Raft invariant checker for a new, restored or recovered cluster. It skips the
    * store's contents, which each workload checks itself.
    */
-  newChecker(bootstrap: Configuration, startIndex = 0): ClusterChecker {
+  newChecker(initialConfiguration: Configuration, startIndex = 0): ClusterChecker {
     const options = { startIndex, checksStore: false };
-    return new ClusterChecker(this.coverage, bootstrap, NODE_DEFAULTS.raft, options);
+    return new ClusterChecker(this.coverage, initialConfiguration, NODE_DEFAULTS.raft, options);
   }
 
   after(delayMs: number, fn: () => void): void {

@@ -3,7 +3,7 @@ import { RunningHash } from "@quorate/wire/random";
 import type { SimScheduler } from "./sim-scheduler.ts";
 
 /** The number of events that a failure report shows. */
-const REMEMBERED_EVENTS = 50;
+const RECENT_EVENTS_MAX = 50;
 
 interface TraceEvent {
   readonly atUs: number;
@@ -53,9 +53,9 @@ export class Trace {
     else if (typeof content === "string") this.#hash.text(content);
     else this.#hash.bytes(content);
     const event = { atUs, kind, nodeId, subject };
-    this.#recentEvents[this.#count % REMEMBERED_EVENTS] = event;
+    this.#recentEvents[this.#count % RECENT_EVENTS_MAX] = event;
     this.#count++;
-    if (this.#onEvent !== null) this.#onEvent(describe(event));
+    if (this.#onEvent !== null) this.#onEvent(formatEvent(event));
   }
 
   digest(): string {
@@ -64,12 +64,12 @@ export class Trace {
 
   /** The last events, oldest first, one line each. */
   lastEvents(): string[] {
-    const start = this.#count % REMEMBERED_EVENTS;
+    const oldestIndex = this.#count % RECENT_EVENTS_MAX;
     const ordered =
-      this.#count <= REMEMBERED_EVENTS
+      this.#count <= RECENT_EVENTS_MAX
         ? this.#recentEvents
-        : [...this.#recentEvents.slice(start), ...this.#recentEvents.slice(0, start)];
-    return ordered.map(describe);
+        : [...this.#recentEvents.slice(oldestIndex), ...this.#recentEvents.slice(0, oldestIndex)];
+    return ordered.map(formatEvent);
   }
 
   #kindNumber(kind: string): number {
@@ -81,14 +81,15 @@ export class Trace {
   }
 }
 
-function describe({ atUs, kind, nodeId, subject }: TraceEvent): string {
+function formatEvent({ atUs, kind, nodeId, subject }: TraceEvent): string {
   const atMs = (atUs / 1000).toFixed(3).padStart(10);
-  const text = typeof subject === "string" ? subject : JSON.stringify(subject, shorten);
+  const text =
+    typeof subject === "string" ? subject : JSON.stringify(subject, abbreviatingReplacer);
   return `${atMs} ms  ${(nodeId ?? "-").padEnd(3)} ${kind.padEnd(12)} ${text}`;
 }
 
 /** A JSON replacer that prints log entries as `index@term`, and byte arrays as their length. */
-function shorten(key: string, value: unknown): unknown {
+function abbreviatingReplacer(key: string, value: unknown): unknown {
   if (value instanceof Uint8Array) return `${value.length} bytes`;
   if (key === "entries" && Array.isArray(value)) {
     return value.map((entry: { index: number; term: number }) => `${entry.index}@${entry.term}`);

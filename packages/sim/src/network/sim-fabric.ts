@@ -6,7 +6,7 @@ import { Proposer } from "@quorate/node/internal/service/writes/proposer";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import { ClusterClock, newestStampMs } from "@quorate/node/internal/service/writes/cluster-clock";
 import { Housekeeper } from "@quorate/node/internal/maintenance/housekeeper";
 import { WatchHub } from "@quorate/node/internal/service/watch/watch-hub";
@@ -24,7 +24,7 @@ import { PEER_LINK_DEFAULTS } from "@quorate/node/internal/transport/tcp-transpo
 import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import { assert } from "@quorate/node/internal/raft/index";
 import { clientBudgetFor } from "@quorate/node/internal/config/memory-quota";
-import type { WaitingOptions } from "@quorate/node/internal/founding/founding-assembly";
+import type { WaitingNodeOptions } from "@quorate/node/internal/founding/founding-assembly";
 import type { NodeAssemblyOptions } from "@quorate/node/internal/server/assembly-options";
 import { DeviceDirectory } from "../disk/sim-device.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
@@ -34,7 +34,7 @@ import { incarnationOf } from "../disk/sim-identity.ts";
 import { simCertificate, simTls } from "./sim-tls.ts";
 import { SimStack } from "./sim-stack.ts";
 import { SimTransport } from "./sim-transport.ts";
-import type { Boot, ServingNode } from "../machine/node-settings.ts";
+import type { BootContext, ServingNode } from "../machine/node-settings.ts";
 
 /** The port on which every simulated node listens. */
 export const SIM_PORT = 7001;
@@ -50,7 +50,7 @@ export const SIM_CLUSTER_ID = "simulated";
  * nodes communicate: by whole messages ({@link messageFabric}) or by byte streams
  * ({@link streamFabric}).
  */
-export interface NodeComponents extends Boot {
+export interface NodeComponents extends BootContext {
   readonly config: RaftConfig;
   readonly stateMachine: KvStateMachine;
   readonly data: MemberData;
@@ -83,7 +83,7 @@ export interface NodeFabric {
  * {@link messageFabric} has no handshakes, so they are faked here.
  */
 function createOriginKeeper(
-  driver: () => RaftDriver<KvResult>,
+  getDriver: () => RaftDriver<KvResult>,
   nodeId: NodeId,
   random: Random,
 ): OriginKeeper {
@@ -95,7 +95,7 @@ function createOriginKeeper(
       incarnation: incarnationOf(id),
       capabilities: [ORIGIN_CAPABILITY],
     }),
-    propose: (origin) => driver().mintOrigin(origin),
+    propose: (origin) => getDriver().mintOrigin(origin),
     onOriginKnown: () => undefined,
   });
 }
@@ -109,7 +109,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
   const { snapshots, storeLimits, tickIntervalMs, servesEtcd } = components.settings;
   assert(world.network !== undefined, "the run has no network");
   const transport = new SimTransport(config.nodeId, world.network, process);
-  const keeper = createOriginKeeper(() => driver, config.nodeId, random.fork("origin"));
+  const originKeeper = createOriginKeeper(() => driver, config.nodeId, random.fork("origin"));
   const clusterClock = new ClusterClock(
     () => clock.nowMs(),
     stateMachine,
@@ -130,7 +130,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
     snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
     createCore: components.createCore,
     observer: combineObservers<KvResult>([
-      keeper,
+      originKeeper,
       // These callbacks look up `housekeeper` lazily, because it can only be constructed after the
       // driver.
       {
@@ -139,11 +139,11 @@ export function messageFabric(components: NodeComponents): NodeFabric {
         onApplied: (entry, result) => {
           if (housekeeper === null) return;
           housekeeper.onApplied(entry, result);
-          watches.applied();
+          watches.onApplied();
         },
         onSnapshotInstalled: () => {
-          watches.restored();
-          watches.applied();
+          watches.onSnapshotRestored();
+          watches.onApplied();
         },
       },
       ...components.observers,
@@ -181,7 +181,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
  * A logger that counts the sockets closed at the connection limit, for coverage. The node closes
  * them without a reply, so its log is the only place to observe this.
  */
-function coverageLog(coverage: Coverage): Log {
+function createCoverageLogger(coverage: Coverage): Log {
   const warn = (fields: unknown): void => {
     const { code } = fields as { readonly code?: unknown };
     if (code === "tooManyUnauthenticated") coverage.add("connectionsOverLimit");
@@ -199,7 +199,7 @@ export function createProcessContext({
   bootId,
   process,
   clock,
-}: Boot): Pick<WaitingOptions, "identity" | "stack" | "clock"> {
+}: BootContext): Pick<WaitingNodeOptions, "identity" | "stack" | "clock"> {
   const { machine, raft, tickIntervalMs } = settings;
   assert(world.streams !== null, "the run has no streams");
   const identity = {
@@ -237,15 +237,15 @@ export function streamFabric(
   const addresses = new Map(settings.initialCluster.map(({ id, address }) => [id, address]));
   if (autoJoinHooks !== undefined) addresses.set(settings.name, identity.address);
   if (issuer !== undefined) {
-    const holder = {
+    const certificateSubject = {
       kind: "node",
       clusterId: identity.clusterId,
       name: nodeId,
       serial: "1",
     } as const;
-    world.streams?.setCertificate(machine, simCertificate(holder));
+    world.streams?.setCertificate(machine, simCertificate(certificateSubject));
   }
-  const storeLimits = settings.storeLimits ?? STORE_LIMITS;
+  const storeLimits = settings.storeLimits ?? DEFAULT_STORE_LIMITS;
   const totalBytes = settings.budgetBytes ?? clientBudgetFor(Infinity, storeLimits.maxBytes);
   const budget = new MemoryBudget({ totalBytes, clock });
   const assembly = new NodeAssembly({
@@ -266,13 +266,13 @@ export function streamFabric(
     sessionTtlMs: settings.sessionTtlMs,
     etcdUrl: settings.servesEtcd === true ? `http://${machine}:2379` : undefined,
     budget,
-    port: { ...PORT_LIMITS, connectionsMax: SIM_CONNECTIONS_MAX },
+    portLimits: { ...PORT_LIMITS, connectionsMax: SIM_CONNECTIONS_MAX },
     tls: issuer === undefined ? null : simTls(issuer),
-    links: PEER_LINK_DEFAULTS,
+    peerLinkLimits: PEER_LINK_DEFAULTS,
     clock,
     random: components.random.fork("core"),
     stack,
-    log: coverageLog(world.coverage),
+    log: createCoverageLogger(world.coverage),
     wallMs: () => Math.round(clock.nowMs()),
     residentBytes: () => 0,
     observers: components.observers,

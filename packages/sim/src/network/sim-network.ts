@@ -26,7 +26,7 @@ export interface NetworkFaults {
 }
 
 /** A healthy network on one machine or rack. */
-export const CALM_NETWORK: NetworkFaults = {
+export const HEALTHY_NETWORK: NetworkFaults = {
   dropChance: 0,
   duplicateChance: 0,
   reorderChance: 0,
@@ -65,13 +65,13 @@ export class SimNetwork {
   constructor(
     scheduler: SimScheduler,
     random: SeededRandom,
-    record: { readonly trace: Trace; readonly coverage: Coverage },
+    recorders: { readonly trace: Trace; readonly coverage: Coverage },
     faults: NetworkFaults,
   ) {
     this.#scheduler = scheduler;
     this.#random = random;
-    this.#trace = record.trace;
-    this.#coverage = record.coverage;
+    this.#trace = recorders.trace;
+    this.#coverage = recorders.coverage;
     this.faults = faults;
   }
 
@@ -98,10 +98,10 @@ export class SimNetwork {
     this.#blocked.clear();
   }
 
-  /** `subject` is used only for the trace. */
-  send(from: NodeId, to: NodeId, frame: Uint8Array, subject: unknown): void {
-    this.#trace.record("send", from, frame, subject);
-    const link = this.#link(from, to);
+  /** `decodedMessage` is used only for the trace. */
+  send(from: NodeId, to: NodeId, frame: Uint8Array, decodedMessage: unknown): void {
+    this.#trace.record("send", from, frame, decodedMessage);
+    const link = this.#getOrCreateLink(from, to);
     const { faults } = this;
     if (this.#random.chance(faults.dropChance)) {
       this.#coverage.add("drops");
@@ -155,7 +155,7 @@ export class SimNetwork {
     receive(link.from, frame);
   }
 
-  #link(from: NodeId, to: NodeId): Link {
+  #getOrCreateLink(from: NodeId, to: NodeId): Link {
     const name = linkName(from, to);
     const known = this.#links.get(name);
     if (known !== undefined) return known;

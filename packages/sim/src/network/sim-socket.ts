@@ -42,7 +42,7 @@ export class SimSocket implements ByteStream {
   readonly remoteAddress: string;
   readonly remotePort: number;
   /** Bytes in flight, or not yet read by the peer. */
-  unreadByPeer = 0;
+  bytesUnreadByPeer = 0;
   /** Whether this socket simulates a slow reader, which reads small chunks infrequently. */
   isSlowReader = false;
   encrypted = false;
@@ -59,8 +59,8 @@ export class SimSocket implements ByteStream {
   #state: "connecting" | "open" | "closed" = "connecting";
   readonly #sendQueue = new ByteQueue();
   #needsDrain = false;
-  readonly #onSent: (() => void)[] = [];
-  #corks = 0;
+  readonly #onSentCallbacks: (() => void)[] = [];
+  #corkDepth = 0;
   #isEndRequested = false;
   #isEndSent = false;
   readonly #receiveQueue = new ByteQueue();
@@ -111,18 +111,18 @@ export class SimSocket implements ByteStream {
   write(chunk: Uint8Array, onSent?: () => void): boolean {
     if (this.#state === "closed" || this.#isEndRequested || chunk.length === 0) return false;
     this.#sendQueue.push(chunk);
-    if (onSent !== undefined) this.#onSent.push(onSent);
+    if (onSent !== undefined) this.#onSentCallbacks.push(onSent);
     this.#transmit();
     this.#needsDrain ||= this.#sendQueue.length >= HIGH_WATER_BYTES;
     return !this.#needsDrain;
   }
 
   cork(): void {
-    this.#corks++;
+    this.#corkDepth++;
   }
 
   uncork(): void {
-    this.#corks--;
+    this.#corkDepth--;
     this.#transmit();
   }
 
@@ -173,7 +173,7 @@ export class SimSocket implements ByteStream {
 
   /** Called by the network when the peer has read `count` bytes. */
   onWindowOpened(count: number): void {
-    this.unreadByPeer -= count;
+    this.bytesUnreadByPeer -= count;
     this.#transmit();
   }
 
@@ -200,19 +200,19 @@ export class SimSocket implements ByteStream {
   }
 
   #transmit(): void {
-    if (this.#state !== "open" || this.#corks > 0) return;
+    if (this.#state !== "open" || this.#corkDepth > 0) return;
     const { windowBytes, segmentMaxBytes } = this.#network;
     while (this.#sendQueue.length > 0) {
-      const freeBytes = windowBytes - this.unreadByPeer;
+      const freeBytes = windowBytes - this.bytesUnreadByPeer;
       if (freeBytes <= 0) {
         this.#network.onBackPressure();
         return;
       }
       const bytes = this.#sendQueue.take(Math.min(freeBytes, segmentMaxBytes));
-      this.unreadByPeer += bytes.length;
+      this.bytesUnreadByPeer += bytes.length;
       this.#network.transmit(this, bytes);
     }
-    for (const onSent of this.#onSent.splice(0)) this.#network.schedule(this, 0, onSent);
+    for (const onSent of this.#onSentCallbacks.splice(0)) this.#network.schedule(this, 0, onSent);
     if (this.#needsDrain) {
       this.#needsDrain = false;
       this.#network.schedule(this, 0, () => {

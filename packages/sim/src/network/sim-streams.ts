@@ -27,12 +27,12 @@ interface Host {
   readonly name: string;
   isPowered: boolean;
   certificate?: ByteStream["remoteCertificate"];
-  readonly ports: Map<number, Port>;
+  readonly ports: Map<number, ListeningPort>;
   readonly sockets: Set<SimSocket>;
 }
 
 /** A listening port. */
-interface Port {
+interface ListeningPort {
   readonly process: SimProcess;
   readonly options: ServerOptions;
   readonly events: ServerEvents;
@@ -80,7 +80,7 @@ export class SimStreams implements SocketNetwork {
   readonly #coverage: Coverage;
   readonly #hosts = new Map<string, Host>();
   readonly #pipes = new Map<SimSocket, Pipe>();
-  readonly #blocked = new Set<string>();
+  readonly #blockedRoutes = new Set<string>();
   /** Bandwidth limits are not faults, so {@link endFaults} leaves them in place. */
   readonly links: SimLinks;
   faults: StreamFaults;
@@ -88,13 +88,13 @@ export class SimStreams implements SocketNetwork {
   constructor(
     scheduler: SimScheduler,
     random: SeededRandom,
-    record: { readonly trace: Trace; readonly coverage: Coverage },
+    recorders: { readonly trace: Trace; readonly coverage: Coverage },
     faults: StreamFaults,
   ) {
     this.#scheduler = scheduler;
     this.#random = random;
-    this.#trace = record.trace;
-    this.#coverage = record.coverage;
+    this.#trace = recorders.trace;
+    this.#coverage = recorders.coverage;
     this.links = new SimLinks(scheduler);
     this.faults = faults;
   }
@@ -122,22 +122,22 @@ export class SimStreams implements SocketNetwork {
 
   /** Connects `process`, on the host `from`, to the listener at `address`. */
   connect(from: string, process: SimProcess, address: Address): ByteStream {
-    const local = this.#host(from);
+    const local = this.#getOrAddHost(from);
     const socket = new SimSocket(this, { name: from, process }, address);
     local.sockets.add(socket);
     this.#trace.record("connect", from, address.host);
-    this.#tryConnect(socket, local, this.#host(address.host), address.port);
+    this.#tryConnect(socket, local, this.#getOrAddHost(address.host), address.port);
     return socket;
   }
 
   /** Gives a machine a certificate. A new connection counts as TLS if both of its machines have one. */
   setCertificate(name: string, certificate: ByteStream["remoteCertificate"]): void {
-    this.#host(name).certificate = certificate;
+    this.#getOrAddHost(name).certificate = certificate;
   }
 
   /** Returns false if the port is in use. */
-  listen(name: string, port: number, listener: Omit<Port, "sockets">): boolean {
-    const { ports } = this.#host(name);
+  listen(name: string, port: number, listener: Omit<ListeningPort, "sockets">): boolean {
+    const { ports } = this.#getOrAddHost(name);
     if (ports.has(port)) return false;
     ports.set(port, { ...listener, sockets: new Set() });
     return true;
@@ -145,15 +145,15 @@ export class SimStreams implements SocketNetwork {
 
   /** Stops listening on the port. Connections that were accepted stay open. */
   unlisten(name: string, port: number): void {
-    this.#host(name).ports.delete(port);
+    this.#getOrAddHost(name).ports.delete(port);
   }
 
   /**
    * Kills a machine's processes. If it also loses power, its peers get no reset. Their connections
    * stay half open until they time out, or until the machine restarts and resets them.
    */
-  down(name: string, hasPower: boolean): void {
-    const host = this.#host(name);
+  takeHostDown(name: string, hasPower: boolean): void {
+    const host = this.#getOrAddHost(name);
     host.isPowered = hasPower;
     host.ports.clear();
     for (const socket of host.sockets) {
@@ -168,12 +168,12 @@ export class SimStreams implements SocketNetwork {
   }
 
   /** The machine is up. It replies to data for its former connections with a reset. */
-  up(name: string): void {
-    const host = this.#host(name);
+  bringHostUp(name: string): void {
+    const host = this.#getOrAddHost(name);
     host.isPowered = true;
     for (const [socket, pipe] of this.#pipes) {
       if (pipe.to !== host || pipe.isHeld) continue;
-      if (!pipe.peer.destroyed || socket.unreadByPeer === 0) continue;
+      if (!pipe.peer.destroyed || socket.bytesUnreadByPeer === 0) continue;
       this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () =>
         this.#resetBothEnds(socket),
       );
@@ -182,11 +182,11 @@ export class SimStreams implements SocketNetwork {
 
   /** Blocks one direction between two machines. Data in flight waits until it is unblocked. */
   block(from: string, to: string): void {
-    this.#blocked.add(routeName(from, to));
+    this.#blockedRoutes.add(routeName(from, to));
   }
 
   unblock(from: string, to: string): void {
-    if (!this.#blocked.delete(routeName(from, to))) return;
+    if (!this.#blockedRoutes.delete(routeName(from, to))) return;
     const stalledPipes = [...this.#pipes].filter(
       ([, pipe]) =>
         (pipe.from.name === from && pipe.to.name === to && pipe.overdueSegments > 0) ||
@@ -198,7 +198,7 @@ export class SimStreams implements SocketNetwork {
   }
 
   unblockAll(): void {
-    for (const route of this.#blocked) {
+    for (const route of this.#blockedRoutes) {
       const [from = "", to = ""] = route.split(">");
       this.unblock(from, to);
     }
@@ -208,15 +208,15 @@ export class SimStreams implements SocketNetwork {
    * Buffers the traffic of a machine's open connections until released, even if their peers die.
    * New connections are not affected.
    */
-  hold(name: string): HeldConnection[] {
-    return [...this.#host(name).sockets].flatMap((socket) => {
+  holdConnections(name: string): HeldConnection[] {
+    return [...this.#getOrAddHost(name).sockets].flatMap((socket) => {
       const outgoing = this.#pipes.get(socket);
-      const reverse = outgoing === undefined ? undefined : this.#pipes.get(outgoing.peer);
-      if (outgoing === undefined || reverse === undefined || outgoing.isHeld) return [];
-      outgoing.isHeld = reverse.isHeld = true;
+      const incoming = outgoing === undefined ? undefined : this.#pipes.get(outgoing.peer);
+      if (outgoing === undefined || incoming === undefined || outgoing.isHeld) return [];
+      outgoing.isHeld = incoming.isHeld = true;
       const release = (): void => {
-        reverse.isHeld = false;
-        this.#resume(outgoing.peer, reverse);
+        incoming.isHeld = false;
+        this.#resume(outgoing.peer, incoming);
         // Release the outgoing direction later. If the peer is dead, sending to it resets the
         // connection, and the incoming backlog must arrive before that.
         this.#scheduler.schedule(RESEND_MAX_US, () => {
@@ -236,11 +236,11 @@ export class SimStreams implements SocketNetwork {
 
   /** Makes a random connection go silent. Returns false if there is none. */
   blackholeRandomConnection(): boolean {
-    const open = [...this.#pipes].filter(
+    const openPipes = [...this.#pipes].filter(
       ([socket, pipe]) => !socket.destroyed && !pipe.isBlackholed,
     );
-    if (open.length === 0) return false;
-    const [socket, pipe] = this.#random.pick(open);
+    if (openPipes.length === 0) return false;
+    const [socket, pipe] = this.#random.pick(openPipes);
     this.#trace.record("half open", socket.name, pipe.to.name);
     this.#coverage.add("halfOpenLinks");
     pipe.isBlackholed = true;
@@ -253,8 +253,8 @@ export class SimStreams implements SocketNetwork {
 
   /** Resets a random connection. */
   resetRandomConnection(): void {
-    const open = [...this.#pipes.keys()].filter((socket) => !socket.destroyed);
-    if (open.length > 0) this.#resetBothEnds(this.#random.pick(open));
+    const openSockets = [...this.#pipes.keys()].filter((socket) => !socket.destroyed);
+    if (openSockets.length > 0) this.#resetBothEnds(this.#random.pick(openSockets));
   }
 
   transmit(from: SimSocket, bytes: Uint8Array | null): void {
@@ -294,7 +294,7 @@ export class SimStreams implements SocketNetwork {
 
   onClosed(socket: SimSocket, isAbrupt: boolean): void {
     const pipe = this.#pipes.get(socket);
-    this.#host(socket.name).sockets.delete(socket);
+    this.#getOrAddHost(socket.name).sockets.delete(socket);
     if (pipe === undefined) return;
     if (isAbrupt) this.#sendReset(socket, pipe);
     else this.transmit(socket, null);
@@ -347,7 +347,7 @@ export class SimStreams implements SocketNetwork {
     });
   }
 
-  #accept(socket: SimSocket, local: Host, remote: Host, port: Port): void {
+  #accept(socket: SimSocket, local: Host, remote: Host, port: ListeningPort): void {
     const { process, options, events } = port;
     const accepted = new SimSocket(
       this,
@@ -459,7 +459,7 @@ export class SimStreams implements SocketNetwork {
   }
 
   #isPartitioned(from: Host, to: Host): boolean {
-    return this.#blocked.has(routeName(from.name, to.name));
+    return this.#blockedRoutes.has(routeName(from.name, to.name));
   }
 
   #latencyUs(): number {
@@ -469,7 +469,7 @@ export class SimStreams implements SocketNetwork {
   }
 
   /** An address may name a host in more than one way: `n1` and `n1.other` are the same. */
-  #host(address: string): Host {
+  #getOrAddHost(address: string): Host {
     const [name = address] = address.split(".");
     const known = this.#hosts.get(name);
     if (known !== undefined) return known;

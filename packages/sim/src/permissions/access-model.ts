@@ -12,33 +12,33 @@ const PROBE_KEYS = KEYS.flatMap((key) => [key, `${key}~`]);
  * A key range. If `to` is empty, it is the single key `from`. If `to` is a zero byte, it has no
  * upper bound.
  */
-export interface Span {
+export interface KeySpan {
   readonly from: string;
   readonly to: string;
 }
 
 /** What a request reads and writes. */
 export interface RequiredAccess {
-  readonly reads: readonly Span[];
-  readonly writes: readonly Span[];
+  readonly reads: readonly KeySpan[];
+  readonly writes: readonly KeySpan[];
   readonly role?: string;
 }
 
-export function toSpan({ key, rangeEnd }: Partial<KeyRange> & Pick<KeyRange, "key">): Span {
+export function toSpan({ key, rangeEnd }: Partial<KeyRange> & Pick<KeyRange, "key">): KeySpan {
   return { from: Buffer.from(key).toString(), to: Buffer.from(rangeEnd ?? []).toString() };
 }
 
-function contains({ from, to }: Span, key: string): boolean {
+function contains({ from, to }: KeySpan, key: string): boolean {
   return to === "" ? key === from : key >= from && (to === "\0" || key < to);
 }
 
 interface AccessState {
   isEnabled: boolean;
   /** How many times a user of each name has been created. */
-  generations: Record<string, number>;
+  creationCounts: Record<string, number>;
   users: string[];
-  grants: { user: string; role: string }[];
-  permissions: (Span & { role: string; type: PermissionType })[];
+  roleGrants: { user: string; role: string }[];
+  permissions: (KeySpan & { role: string; type: PermissionType })[];
   certificates: { user: string; serial: string }[];
   revokedCertificates: { user: string; serial: string }[];
 }
@@ -53,9 +53,9 @@ export class AccessModel {
   constructor(
     state: AccessState = {
       isEnabled: false,
-      generations: {},
+      creationCounts: {},
       users: [],
-      grants: [],
+      roleGrants: [],
       permissions: [],
       certificates: [],
       revokedCertificates: [],
@@ -81,7 +81,7 @@ export class AccessModel {
    */
   identify(principal: Principal | null): string | null {
     if (principal?.kind !== "user") return principal?.kind ?? null;
-    const { users, generations, certificates, revokedCertificates } = this.#state;
+    const { users, creationCounts, certificates, revokedCertificates } = this.#state;
     const { name, credential } = principal;
     if (!users.includes(name) || credential.kind === "password") return null;
     const matchesCredential = (one: AccessState["revokedCertificates"][number]): boolean =>
@@ -90,17 +90,17 @@ export class AccessModel {
       credential.kind === "certificate"
         ? certificates.some(matchesCredential)
         : !revokedCertificates.some(matchesCredential);
-    return isValid ? `${name} ${generations[name]}` : null;
+    return isValid ? `${name} ${creationCounts[name]}` : null;
   }
 
   allows(principal: Principal | null, { reads, writes, role }: RequiredAccess): boolean {
     if (!this.isEnabled) return true;
     if (this.identify(principal) === null) return false;
     if (principal?.kind !== "user") return true;
-    const { grants, permissions } = this.#state;
-    const roles = grants.filter(({ user }) => user === principal.name).map((one) => one.role);
+    const { roleGrants, permissions } = this.#state;
+    const roles = roleGrants.filter(({ user }) => user === principal.name).map((one) => one.role);
     if (roles.includes("root")) return true;
-    const hasPermission = (type: PermissionType, requested: Span): boolean =>
+    const hasPermission = (type: PermissionType, requested: KeySpan): boolean =>
       PROBE_KEYS.filter((key) => contains(requested, key)).every((key) =>
         permissions.some(
           (one) => roles.includes(one.role) && one.type.includes(type) && contains(one, key),
@@ -114,7 +114,7 @@ export class AccessModel {
   }
 }
 
-function without<Row extends object>(rows: readonly Row[], pattern: Partial<Row>): Row[] {
+function withoutMatching<Row extends object>(rows: readonly Row[], pattern: Partial<Row>): Row[] {
   const fields = Object.entries(pattern) as [keyof Row, unknown][];
   return rows.filter((row) => fields.some(([name, value]) => row[name] !== value));
 }
@@ -123,31 +123,34 @@ function applyChange(state: AccessState, change: AccessChange): void {
   switch (change.kind) {
     case "addUser":
       state.users.push(change.user);
-      state.generations[change.user] = (state.generations[change.user] ?? 0) + 1;
+      state.creationCounts[change.user] = (state.creationCounts[change.user] ?? 0) + 1;
       break;
     case "deleteUser":
       state.users = state.users.filter((name) => name !== change.user);
-      state.grants = without(state.grants, { user: change.user });
-      state.certificates = without(state.certificates, { user: change.user });
+      state.roleGrants = withoutMatching(state.roleGrants, { user: change.user });
+      state.certificates = withoutMatching(state.certificates, { user: change.user });
       break;
     case "grantRole":
-      state.grants.push({ user: change.user, role: change.role });
+      state.roleGrants.push({ user: change.user, role: change.role });
       break;
     case "revokeRole":
-      state.grants = without(state.grants, { user: change.user, role: change.role });
+      state.roleGrants = withoutMatching(state.roleGrants, {
+        user: change.user,
+        role: change.role,
+      });
       break;
     case "deleteRole":
-      state.grants = without(state.grants, { role: change.role });
-      state.permissions = without(state.permissions, { role: change.role });
+      state.roleGrants = withoutMatching(state.roleGrants, { role: change.role });
+      state.permissions = withoutMatching(state.permissions, { role: change.role });
       break;
     case "grantPermission": {
       const scope = { role: change.role, ...toSpan(change.permission) };
-      state.permissions = without(state.permissions, scope);
+      state.permissions = withoutMatching(state.permissions, scope);
       state.permissions.push({ ...scope, type: change.permission.type });
       break;
     }
     case "revokePermission":
-      state.permissions = without(state.permissions, {
+      state.permissions = withoutMatching(state.permissions, {
         role: change.role,
         ...toSpan(change.range),
       });
@@ -157,7 +160,7 @@ function applyChange(state: AccessState, change: AccessChange): void {
       break;
     case "revokeCertificate": {
       const certificate = { user: change.user, serial: change.serial };
-      state.certificates = without(state.certificates, certificate);
+      state.certificates = withoutMatching(state.certificates, certificate);
       state.revokedCertificates.push(certificate);
       break;
     }

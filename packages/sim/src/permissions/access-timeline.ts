@@ -4,10 +4,10 @@ import type { RequiredAccess } from "./access-model.ts";
 import { AccessModel } from "./access-model.ts";
 
 /** A client's request: who sent it, when, and which permissions it needs. */
-export interface Attempt {
+export interface AccessAttempt {
   readonly sender: string;
   readonly principal: Principal;
-  readonly access: RequiredAccess;
+  readonly requiredAccess: RequiredAccess;
   /** The value of {@link AccessTimeline.currentPeriodIndex} when the request was sent. */
   readonly sentInPeriod: number;
 }
@@ -16,7 +16,7 @@ export interface Attempt {
  * One state of users and permissions, and the range of store revisions during which it was in
  * force.
  */
-interface Period {
+interface PermissionPeriod {
   readonly model: AccessModel;
   readonly fromRevision: number;
   toRevision: number;
@@ -27,8 +27,8 @@ interface Period {
  * clients receive against these states.
  */
 export class AccessTimeline {
-  #current: Period = { model: new AccessModel(), fromRevision: 0, toRevision: Infinity };
-  readonly #periods: Period[] = [this.#current];
+  #current: PermissionPeriod = { model: new AccessModel(), fromRevision: 0, toRevision: Infinity };
+  readonly #periods: PermissionPeriod[] = [this.#current];
 
   get model(): AccessModel {
     return this.#current.model;
@@ -50,7 +50,7 @@ export class AccessTimeline {
    * Checks that a linearizable read was permitted at the revision that it read. Permission states
    * that were superseded before the read was sent do not count.
    */
-  checkRead(attempt: Attempt, revision: number): void {
+  checkRead(attempt: AccessAttempt, revision: number): void {
     const periods = this.#periods
       .slice(attempt.sentInPeriod)
       .filter(({ fromRevision, toRevision }) => fromRevision <= revision && revision <= toRevision);
@@ -61,26 +61,36 @@ export class AccessTimeline {
    * A watcher may receive a change from before its permission was granted, but none from after it
    * was revoked.
    */
-  checkWatchEvent(attempt: Attempt, revision: number): void {
+  checkWatchEvent(attempt: AccessAttempt, revision: number): void {
     const periods = this.#periods.filter(({ toRevision }) => revision <= toRevision);
     this.#requireAllowed(attempt, periods, `got the change of revision ${revision}`);
   }
 
   /** A request may be denied only if it lacked its permission at some time since it was sent. */
-  checkDenial({ sender, principal, access, sentInPeriod }: Attempt, why: string): void {
+  checkDenial(
+    { sender, principal, requiredAccess, sentInPeriod }: AccessAttempt,
+    why: string,
+  ): void {
     requireInvariant(
-      this.#periods.slice(sentInPeriod).some(({ model }) => !model.allows(principal, access)),
+      this.#periods
+        .slice(sentInPeriod)
+        .some(({ model }) => !model.allows(principal, requiredAccess)),
       "Permitted Is Served",
-      () => `${sender} was denied ${JSON.stringify(access)} although it was allowed: ${why}`,
+      () =>
+        `${sender} was denied ${JSON.stringify(requiredAccess)} although it was allowed: ${why}`,
     );
   }
 
-  #requireAllowed(attempt: Attempt, periods: readonly Period[], what: string): void {
-    const { sender, principal, access } = attempt;
+  #requireAllowed(
+    attempt: AccessAttempt,
+    periods: readonly PermissionPeriod[],
+    actionText: string,
+  ): void {
+    const { sender, principal, requiredAccess } = attempt;
     requireInvariant(
-      periods.some(({ model }) => model.allows(principal, access)),
+      periods.some(({ model }) => model.allows(principal, requiredAccess)),
       "Permissions Hold",
-      () => `${sender} ${what} without the permission for ${JSON.stringify(access)}`,
+      () => `${sender} ${actionText} without the permission for ${JSON.stringify(requiredAccess)}`,
     );
   }
 }

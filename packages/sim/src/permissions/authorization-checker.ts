@@ -6,13 +6,13 @@ import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import type { RequiredAccess, Span } from "./access-model.ts";
+import type { RequiredAccess, KeySpan } from "./access-model.ts";
 import { toSpan } from "./access-model.ts";
 import { AccessTimeline } from "./access-timeline.ts";
 
 type LoggedCommand = ClientCommand & CommandEnvelope;
 
-const DENIALS: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticated"]);
+const DENIAL_CODES: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticated"]);
 
 /** Checks that the store allows or denies each logged command exactly as the reference model does. */
 export class AuthorizationChecker {
@@ -22,7 +22,7 @@ export class AuthorizationChecker {
   /** The values that were written. */
   readonly writtenValues: Set<string> = new Set();
   readonly #coverage: Coverage;
-  #lastIndex: LogIndex = 0;
+  #lastCheckedIndex: LogIndex = 0;
   readonly #sessionOwners = new Map<number, string | null>();
   readonly #seenSerials = new Set<string>();
   readonly #leaseOwners = new Map<LeaseId, string | null>();
@@ -42,15 +42,15 @@ export class AuthorizationChecker {
 
   /** Checks each entry when the first node applies it. */
   checkEntry({ index, data }: LogEntry, result: KvResult | null, machine: KvStateMachine): void {
-    if (index <= this.#lastIndex || result === null) return;
-    this.#lastIndex = index;
+    if (index <= this.#lastCheckedIndex || result === null) return;
+    this.#lastCheckedIndex = index;
     const command = decodeCommand(data);
     switch (command.kind) {
       case "changes":
       case "mixedChanges": {
         const results = result.kind === "changes" ? result.results : [];
         for (const [at, change] of command.changes.entries()) {
-          this.#check(index, change, results[at] ?? result);
+          this.#checkAndApplyCommand(index, change, results[at] ?? result);
         }
         break;
       }
@@ -61,7 +61,7 @@ export class AuthorizationChecker {
       case "maintain":
         break;
       default:
-        this.#check(index, command, result);
+        this.#checkAndApplyCommand(index, command, result);
     }
     this.#applyEvents(machine.revision);
     for (const id of this.#leaseOwners.keys()) {
@@ -69,28 +69,28 @@ export class AuthorizationChecker {
     }
   }
 
-  #check(index: LogIndex, command: LoggedCommand, result: KvResult): void {
+  #checkAndApplyCommand(index: LogIndex, command: LoggedCommand, result: KvResult): void {
     const { principal = null } = command;
-    const describe = (): string =>
+    const describeCommand = (): string =>
       `${command.kind} of ${JSON.stringify(principal)} in entry ${index}`;
     const isAllowed = this.#allows(command);
-    const isDenied = result.kind === "refusal" && DENIALS.has(result.refusal.code);
+    const isDenied = result.kind === "refusal" && DENIAL_CODES.has(result.refusal.code);
     const wasExecuted = result.revision > this.#revision || result.kind === "txnAnswer";
     const needsAuthorization = this.#needsAuthorization(command, result);
     requireInvariant(
       isAllowed || !(wasExecuted || (needsAuthorization && !isDenied)),
       "Permissions Hold",
-      () => `the ${describe()} is not allowed, but its result is ${result.kind}`,
+      () => `the ${describeCommand()} is not allowed, but its result is ${result.kind}`,
     );
     requireInvariant(
       !(isAllowed && needsAuthorization && isDenied),
       "Permitted Is Served",
-      () => `the ${describe()} is allowed, but was denied`,
+      () => `the ${describeCommand()} is allowed, but was denied`,
     );
     if (isDenied) this.#coverage.add("deniedWhenApplied");
-    this.#checkSender(command, describe);
-    if (!isDenied) this.#checkSession(command, result, describe);
-    if (command.kind === "leaseKeepAlive") this.#checkRenewals(command, result, describe);
+    this.#checkSender(command, describeCommand);
+    if (!isDenied) this.#checkSession(command, result, describeCommand);
+    if (command.kind === "leaseKeepAlive") this.#checkRenewals(command, result, describeCommand);
     if (needsAuthorization) this.#updateModel(command, result);
     this.#applyEvents(result.revision);
   }
@@ -101,9 +101,9 @@ export class AuthorizationChecker {
    */
   #needsAuthorization({ session }: LoggedCommand, { kind }: KvResult): boolean {
     const serial = session === null ? null : `${session.sessionId}/${session.serial}`;
-    const isRepeat = serial !== null && this.#seenSerials.has(serial);
+    const isRetry = serial !== null && this.#seenSerials.has(serial);
     if (serial !== null) this.#seenSerials.add(serial);
-    return !isRepeat && kind !== "sessionExpired" && kind !== "serialDropped";
+    return !isRetry && kind !== "sessionExpired" && kind !== "serialDropped";
   }
 
   #allows(command: LoggedCommand): boolean {
@@ -133,13 +133,14 @@ export class AuthorizationChecker {
    * Checks that the logged principal is the real sender, even if a follower forwarded the command
    * or it was batched with other users' commands.
    */
-  #checkSender(command: LoggedCommand, describe: () => string): void {
+  #checkSender(command: LoggedCommand, describeCommand: () => string): void {
     const { principal = null } = command;
     for (const value of requiredAccess(command).values) {
       requireInvariant(
         principal === null || isDeepStrictEqual(principal, this.senderByValue.get(value)),
         "Permissions Hold",
-        () => `the ${describe()} was sent by ${JSON.stringify(this.senderByValue.get(value))}`,
+        () =>
+          `the ${describeCommand()} was sent by ${JSON.stringify(this.senderByValue.get(value))}`,
       );
     }
   }
@@ -152,7 +153,7 @@ export class AuthorizationChecker {
   #checkSession(
     { session, principal = null }: LoggedCommand,
     result: KvResult,
-    describe: () => string,
+    describeCommand: () => string,
   ): void {
     if (session === null) return;
     const { model } = this.timeline;
@@ -162,14 +163,14 @@ export class AuthorizationChecker {
     requireInvariant(
       isOwner === (result.kind !== "sessionExpired"),
       isOwner ? "Permitted Is Served" : "Permissions Hold",
-      () => `the ${describe()} uses a session of ${owner}, and its result is ${result.kind}`,
+      () => `the ${describeCommand()} uses a session of ${owner}, and its result is ${result.kind}`,
     );
   }
 
   #checkRenewals(
     { principal = null }: LoggedCommand,
     result: KvResult,
-    describe: () => string,
+    describeCommand: () => string,
   ): void {
     if (result.kind !== "leasesKept") return;
     const senderId = this.timeline.model.identify(principal);
@@ -179,7 +180,7 @@ export class AuthorizationChecker {
       requireInvariant(
         isAllowed === result.ttls.has(id),
         isAllowed ? "Permitted Is Served" : "Permissions Hold",
-        () => `the ${describe()} has ${isAllowed ? "not " : ""}renewed lease ${id}`,
+        () => `the ${describeCommand()} has ${isAllowed ? "not " : ""}renewed lease ${id}`,
       );
     }
   }
@@ -211,8 +212,8 @@ export class AuthorizationChecker {
 
 /** The access that a command requires, the leases that it changes, and the values that it puts. */
 interface CommandAccess extends RequiredAccess {
-  readonly reads: Span[];
-  readonly writes: Span[];
+  readonly reads: KeySpan[];
+  readonly writes: KeySpan[];
   readonly leases: LeaseId[];
   readonly values: string[];
 }
@@ -228,9 +229,9 @@ const REQUIRED_ROLES: Partial<Record<ClientCommand["kind"], string>> = {
  */
 function requiredAccess(command: ClientCommand): CommandAccess {
   const role = REQUIRED_ROLES[command.kind];
-  const lists = { reads: [], writes: [], leases: [], values: [] };
-  const access: CommandAccess = role === undefined ? lists : { ...lists, role };
-  if (command.kind === "txn") addStep(access, { kind: "txn", ...command.transaction });
+  const emptyAccess = { reads: [], writes: [], leases: [], values: [] };
+  const access: CommandAccess = role === undefined ? emptyAccess : { ...emptyAccess, role };
+  if (command.kind === "txn") addStepAccess(access, { kind: "txn", ...command.transaction });
   if (command.kind === "leaseRevoke") access.leases.push(command.leaseId);
   if (command.kind === "put") access.values.push(Buffer.from(command.value).toString());
   if (command.kind === "put" || command.kind === "delete") {
@@ -240,10 +241,10 @@ function requiredAccess(command: ClientCommand): CommandAccess {
   return access;
 }
 
-function addStep(access: CommandAccess, step: Operation): void {
+function addStepAccess(access: CommandAccess, step: Operation): void {
   if (step.kind === "txn") {
     access.reads.push(...step.compare.map(toSpan));
-    for (const inner of [...step.success, ...step.failure]) addStep(access, inner);
+    for (const inner of [...step.success, ...step.failure]) addStepAccess(access, inner);
     return;
   }
   if (step.kind !== "range") access.writes.push(toSpan(step));

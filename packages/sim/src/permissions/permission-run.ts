@@ -14,10 +14,10 @@ import { SimAccessUser } from "./sim-access-user.ts";
 import { AuthorizationChecker } from "./authorization-checker.ts";
 
 const CLUSTER_ID = "main";
-const FAULT_TIME_MS = 6000;
+const FAULT_PHASE_MS = 6000;
 const LIVENESS_LIMIT_MS = 30_000;
 /** How long a program keeps using a certificate that has been replaced, on average. */
-const RENEWAL_MEAN_MS = 400;
+const MEAN_RENEWAL_DELAY_MS = 400;
 
 /**
  * Users write, read and watch while their permissions and certificates change, and while nodes and
@@ -36,7 +36,7 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
   });
   cluster.onChange = (event) => checker.recordKeyChange(event);
   cluster.start();
-  const context = { checker, leases: [], notApplied: new Set<string>() };
+  const context = { checker, leases: [], notAppliedValues: new Set<string>() };
   const clients = new AccessClients(testbed, cluster, issuer, context);
   await requireEventually(
     testbed,
@@ -47,15 +47,17 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
   testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const { programs, admin } = clients;
   const faults = new ApplicationFaults(testbed, plan, { cluster, deployments: [], programs });
-  await testbed.runFor(FAULT_TIME_MS);
+  await testbed.runFor(FAULT_PHASE_MS);
   faults.stop();
   admin.grantAll();
   await requireEventually(testbed, () => admin.hasGrantedAll, "the admin cannot grant permissions");
   const users = clients.restartAll();
-  const areServed = (): boolean =>
+  const areAllUsersServed = (): boolean =>
     users.every(({ successCounts }) => Object.values(successCounts).every((count) => count > 0));
-  await requireEventually(testbed, areServed, "a user with every permission is not served");
-  const misreported = [...context.notApplied].find((value) => checker.writtenValues.has(value));
+  await requireEventually(testbed, areAllUsersServed, "a user with every permission is not served");
+  const misreported = [...context.notAppliedValues].find((value) =>
+    checker.writtenValues.has(value),
+  );
   requireInvariant(
     misreported === undefined,
     "Honest Outcomes",
@@ -66,9 +68,13 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
 async function requireEventually(
   testbed: Testbed,
   isDone: () => boolean,
-  what: string,
+  failureMessage: string,
 ): Promise<void> {
-  requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => what);
+  requireInvariant(
+    await testbed.runUntil(isDone, LIVENESS_LIMIT_MS),
+    "Liveness",
+    () => failureMessage,
+  );
 }
 
 /**
@@ -84,7 +90,7 @@ class AccessClients {
   readonly #issuer: Issuer;
   readonly #context: UserContext;
   readonly #users = new Map<string, { readonly user: SimAccessUser; readonly serial: string }>();
-  #starts = 0;
+  #launchCount = 0;
 
   constructor(testbed: Testbed, cluster: Deployment, issuer: Issuer, context: UserContext) {
     this.#testbed = testbed;
@@ -93,11 +99,11 @@ class AccessClients {
     this.#context = context;
     this.admin = new SimAccessAdmin(this.#launch({ kind: "admin", name: "", serial: "1" }), issuer);
     const random = testbed.random.fork("renewals");
-    const renew = (name: string): void => {
+    const pollForNewCertificate = (name: string): void => {
       if (this.#users.get(name)?.serial !== this.admin.serialOf(name)) this.#restart(name);
-      testbed.after(random.exponential(RENEWAL_MEAN_MS), () => renew(name));
+      testbed.after(random.exponential(MEAN_RENEWAL_DELAY_MS), () => pollForNewCertificate(name));
     };
-    for (const name of USERS) renew(name);
+    for (const name of USERS) pollForNewCertificate(name);
   }
 
   restartAll(): SimAccessUser[] {
@@ -105,9 +111,11 @@ class AccessClients {
   }
 
   #restart(name: string): SimAccessUser {
-    const old = this.#users.get(name)?.user;
-    if (old !== undefined) this.programs.splice(this.programs.indexOf(old.program), 1);
-    old?.stop();
+    const previousUser = this.#users.get(name)?.user;
+    if (previousUser !== undefined) {
+      this.programs.splice(this.programs.indexOf(previousUser.program), 1);
+    }
+    previousUser?.stop();
     const serial = this.admin.serialOf(name);
     const kind = this.#issuer === "ownCa" ? "externalCertificate" : "certificate";
     const principal: Principal = { kind: "user", name, credential: { kind, serial } };
@@ -119,7 +127,7 @@ class AccessClients {
 
   #launch(holder: Pick<Identity, "kind" | "name" | "serial">): SimProgram {
     const testbed = this.#testbed;
-    const host = `${holder.kind === "user" ? holder.name : holder.kind}${++this.#starts}`;
+    const host = `${holder.kind === "user" ? holder.name : holder.kind}${++this.#launchCount}`;
     const random = testbed.random.fork(host);
     testbed.streams.setCertificate(host, simCertificate({ ...holder, clusterId: CLUSTER_ID }));
     // Restrict some users to one node, so that a follower has to forward their writes to the
@@ -127,7 +135,9 @@ class AccessClients {
     const [entryHost, ...otherHosts] = random.shuffle(this.#cluster.hosts);
     const reachesOnlyOneNode = holder.kind === "user" && random.chance(0.3);
     if (reachesOnlyOneNode) testbed.partition(host, otherHosts);
-    const endpoints = this.#cluster.endpoints.filter((one) => one.startsWith(`${entryHost}:`));
+    const endpoints = this.#cluster.endpoints.filter((endpoint) =>
+      endpoint.startsWith(`${entryHost}:`),
+    );
     const program = new SimProgram(host, testbed, random, {
       endpoints,
       sessions: random.chance(0.7),

@@ -3,7 +3,7 @@ import { RequestError } from "@quorate/client/lib";
 import type { SimProgram } from "../clients/sim-program.ts";
 import { resultOrError } from "../clients/sim-program.ts";
 import type { Issuer } from "../network/sim-tls.ts";
-import type { Span } from "./access-model.ts";
+import type { KeySpan } from "./access-model.ts";
 import { randomSpan, toKeys } from "./spans.ts";
 
 export const USERS: readonly string[] = ["ann", "bob", "cy"];
@@ -19,35 +19,35 @@ export class SimAccessAdmin {
    * The serial number of each user's newest certificate. The change that registers it may never
    * have been applied.
    */
-  readonly #serials = new Map<string, number>();
+  readonly #newestSerialByUser = new Map<string, number>();
   /** Permissions that may be in force, and so are worth revoking. */
-  readonly #granted: { readonly role: string; readonly span: Span }[] = [];
-  #isChanging = true;
+  readonly #revocableGrants: { readonly role: string; readonly span: KeySpan }[] = [];
+  #isMakingRandomChanges = true;
   /** Set once authentication is enabled and every user may do everything. */
   hasGrantedAll = false;
 
   constructor(program: SimProgram, issuer: Issuer) {
     this.program = program;
     this.#issuer = issuer;
-    program.run(() => this.#work());
+    program.run(() => this.#run());
   }
 
   serialOf(user: string): string {
-    return (this.#serials.get(user) ?? 0).toString(16);
+    return (this.#newestSerialByUser.get(user) ?? 0).toString(16);
   }
 
   /** Ends the random changes, and gives every user a certificate and every permission. */
   grantAll(): void {
-    this.#isChanging = false;
+    this.#isMakingRandomChanges = false;
   }
 
-  async #work(): Promise<void> {
+  async #run(): Promise<void> {
     const { random } = this.program;
     await this.#sendUntilApplied([{ kind: "requireTls" }]);
     await this.#sendUntilApplied(ROLES.flatMap((role) => this.#newRole(role)));
     await this.#sendUntilApplied(USERS.flatMap((user) => this.#newUser(user)));
     await this.#sendUntilApplied([{ kind: "enableAuth" }]);
-    while (this.#isChanging) {
+    while (this.#isMakingRandomChanges) {
       await this.program.sleep(random.exponential(PAUSE_MEAN_MS));
       for (const changes of this.#randomChangeBatches()) {
         await this.#send(changes);
@@ -84,16 +84,16 @@ export class SimAccessAdmin {
   #randomChangeBatches(): AuthChange[][] {
     const { random } = this.program;
     const [user, role] = [random.pick(USERS), random.pick(ROLES)];
-    const builtIn = random.pick(["root", "backup", "operator"]);
+    const builtInRole = random.pick(["root", "backup", "operator"]);
     const choices: readonly (() => AuthChange[][])[] = [
-      () => [[this.#grant(role)]],
-      () => [this.#revoke(), [this.#grant(role)]],
-      () => [this.#revoke()],
+      () => [[this.#randomGrant(role)]],
+      () => [this.#randomRevocation(), [this.#randomGrant(role)]],
+      () => [this.#randomRevocation()],
       () => [[{ kind: "grantRole", user, role }]],
       () => [[{ kind: "revokeRole", user, role }]],
       () => [
-        [{ kind: "grantRole", user, role: builtIn }],
-        [{ kind: "revokeRole", user, role: builtIn }],
+        [{ kind: "grantRole", user, role: builtInRole }],
+        [{ kind: "revokeRole", user, role: builtInRole }],
       ],
       () => [
         [{ kind: "deleteRole", role }],
@@ -110,7 +110,7 @@ export class SimAccessAdmin {
   }
 
   #newRole(role: string): AuthChange[] {
-    return [{ kind: "addRole", role }, this.#grant(role), this.#grant(role)];
+    return [{ kind: "addRole", role }, this.#randomGrant(role), this.#randomGrant(role)];
   }
 
   #newUser(user: string): AuthChange[] {
@@ -124,17 +124,17 @@ export class SimAccessAdmin {
    * issuer, certificates need no registration, and a no-op `setPassword` is returned instead.
    */
   #newCertificate(user: string): AuthChange[] {
-    this.#serials.set(user, (this.#serials.get(user) ?? 0) + 1);
+    this.#newestSerialByUser.set(user, (this.#newestSerialByUser.get(user) ?? 0) + 1);
     const certificate = { serial: this.serialOf(user), expiresAtMs: 2 ** 50, issuer: "simulated" };
     return this.#issuer === "ownCa"
       ? [{ kind: "setPassword", user, password: null }]
       : [{ kind: "addCertificate", user, certificate }];
   }
 
-  #grant(role: string): AuthChange {
+  #randomGrant(role: string): AuthChange {
     const { random } = this.program;
     const span = randomSpan(random);
-    this.#granted.push({ role, span });
+    this.#revocableGrants.push({ role, span });
     return {
       kind: "grantPermission",
       role,
@@ -144,9 +144,9 @@ export class SimAccessAdmin {
   }
 
   /** Revokes a random earlier grant. If none is picked, returns `requireTls` as a no-op change. */
-  #revoke(): AuthChange[] {
+  #randomRevocation(): AuthChange[] {
     const { random } = this.program;
-    const [grant] = this.#granted.splice(random.below(this.#granted.length + 1), 1);
+    const [grant] = this.#revocableGrants.splice(random.below(this.#revocableGrants.length + 1), 1);
     return grant === undefined
       ? [{ kind: "requireTls" }]
       : [{ kind: "revokePermission", role: grant.role, keys: toKeys(grant.span) }];

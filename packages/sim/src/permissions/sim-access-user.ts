@@ -3,7 +3,7 @@ import { compare, op, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimProgram } from "../clients/sim-program.ts";
 import { resultOrError } from "../clients/sim-program.ts";
-import type { Attempt } from "./access-timeline.ts";
+import type { AccessAttempt } from "./access-timeline.ts";
 import type { RequiredAccess } from "./access-model.ts";
 import { randomKey, randomSpan, toKeys } from "./spans.ts";
 import type { AuthorizationChecker } from "./authorization-checker.ts";
@@ -17,7 +17,7 @@ export interface UserContext {
   /** Recently granted leases, which everybody tries to use. */
   readonly leases: LeaseId[];
   /** The values whose writes were reported as not applied. */
-  readonly notApplied: Set<string>;
+  readonly notAppliedValues: Set<string>;
 }
 
 /**
@@ -50,7 +50,7 @@ export class SimAccessUser {
     program.run(() => this.#repeat(() => this.#write()));
     program.run(() => this.#repeat(() => this.#read()));
     program.run(() => this.#repeat(() => this.#watch()));
-    program.run(() => this.#repeat(() => this.#useLease()));
+    program.run(() => this.#repeat(() => this.#sendLeaseOrAdminRequest()));
   }
 
   stop(): void {
@@ -65,20 +65,28 @@ export class SimAccessUser {
     }
   }
 
-  #attempt(access: RequiredAccess): Attempt {
-    const { currentPeriodIndex: sentAt } = this.#context.checker.timeline;
-    return { sender: this.program.name, principal: this.principal, access, sentInPeriod: sentAt };
+  #newAttempt(requiredAccess: RequiredAccess): AccessAttempt {
+    const { currentPeriodIndex: sentInPeriod } = this.#context.checker.timeline;
+    return {
+      sender: this.program.name,
+      principal: this.principal,
+      requiredAccess,
+      sentInPeriod: sentInPeriod,
+    };
   }
 
   /** Returns null if the request failed. */
-  async #send<Result>(attempt: Attempt, request: Promise<Result>): Promise<Result | null> {
+  async #awaitAndCheckFailure<Result>(
+    attempt: AccessAttempt,
+    request: Promise<Result>,
+  ): Promise<Result | null> {
     const result = await resultOrError(request);
     if (!(result instanceof RequestError)) return result;
     this.#checkFailure(attempt, result);
     return null;
   }
 
-  #checkFailure(attempt: Attempt, { code, message }: RequestError): void {
+  #checkFailure(attempt: AccessAttempt, { code, message }: RequestError): void {
     const { coverage, trace } = this.program.world;
     trace.record("failed", this.program.name, code);
     const { timeline } = this.#context.checker;
@@ -91,7 +99,7 @@ export class SimAccessUser {
       // with its error. So accept the error if the credential was invalid at any time since this
       // client started.
       timeline.checkDenial(
-        { ...attempt, access: { reads: [], writes: [] }, sentInPeriod: this.#startPeriod },
+        { ...attempt, requiredAccess: { reads: [], writes: [] }, sentInPeriod: this.#startPeriod },
         message,
       );
     }
@@ -108,7 +116,7 @@ export class SimAccessUser {
     const [key, span, value] = [randomKey(random), randomSpan(random), this.#newValue()];
     const put = op.put(key.from, value);
     const alwaysFalse = compare(key.from, "version", ">", 1e9);
-    const writes: readonly (readonly [Partial<RequiredAccess>, () => Promise<unknown>])[] = [
+    const writeVariants: readonly (readonly [Partial<RequiredAccess>, () => Promise<unknown>])[] = [
       [{}, () => client.put(key.from, value)],
       [{}, () => client.put(key.from, value)],
       [{ reads: [key] }, () => client.put(key.from, value, { prevKv: true })],
@@ -122,11 +130,11 @@ export class SimAccessUser {
         () => client.txn({ success: [put], failure: [op.deleteRange(toKeys(span))] }),
       ],
     ];
-    const [access, send] = random.pick(writes);
-    const attempt = this.#attempt({ reads: [], writes: [key], ...access });
+    const [access, send] = random.pick(writeVariants);
+    const attempt = this.#newAttempt({ reads: [], writes: [key], ...access });
     const result = await resultOrError(send());
     if (result instanceof RequestError) {
-      if (result.outcome === "notApplied") this.#context.notApplied.add(value);
+      if (result.outcome === "notApplied") this.#context.notAppliedValues.add(value);
       this.#checkFailure(attempt, result);
       return;
     }
@@ -141,10 +149,10 @@ export class SimAccessUser {
   async #read(): Promise<void> {
     const { client, random } = this.program;
     const span = random.chance(0.5) ? randomKey(random) : randomSpan(random);
-    const attempt = this.#attempt({ reads: [span], writes: [] });
+    const attempt = this.#newAttempt({ reads: [span], writes: [] });
     const request: Promise<{ readonly revision: number }> =
       span.to === "" ? client.get(span.from) : client.list(toKeys(span));
-    const result = await this.#send(attempt, request);
+    const result = await this.#awaitAndCheckFailure(attempt, request);
     if (result === null) return;
     this.#context.checker.timeline.checkRead(attempt, result.revision);
     this.successCounts.reads += 1;
@@ -153,7 +161,7 @@ export class SimAccessUser {
   async #watch(): Promise<void> {
     const { client, random, process, world } = this.program;
     const span = randomSpan(random);
-    const attempt = this.#attempt({ reads: [span], writes: [] });
+    const attempt = this.#newAttempt({ reads: [span], writes: [] });
     // Permission errors on an open watch are counted but not checked, because they can be out of
     // date. Suppose that a permission was revoked and granted again before the watch began. A
     // lagging node accepts the watch, then applies the revocation, and ends the watch.
@@ -180,7 +188,7 @@ export class SimAccessUser {
    * a lease's permissions depend on the keys attached to it when the request is applied. The
    * {@link AuthorizationChecker} checks that from the log.
    */
-  async #useLease(): Promise<void> {
+  async #sendLeaseOrAdminRequest(): Promise<void> {
     const { client, random } = this.program;
     const { leases } = this.#context;
     const lease = leases.length === 0 ? "1" : random.pick(leases.slice(-4));

@@ -7,15 +7,15 @@ import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
  * Matches the workload's keys in raw bytes. This is reliable because no key contains another, none
  * is ever deleted, and no value looks like a key.
  */
-const KEY = /key\/\d+\/\d+;/gu;
+const WORKLOAD_KEY_PATTERN = /key\/\d+\/\d+;/gu;
 
 /**
  * The keys on a disk. They are found by scanning its raw bytes, so that this check is independent
  * of the recovery code.
  */
-function keysOn(data: MemberData): Set<string> {
+function keysOnDisk(data: MemberData): Set<string> {
   const bytes = [...snapshotChunks(data), ...data.disk.entries.map((entry) => entry.data)];
-  return new Set(Buffer.concat(bytes).toString("latin1").match(KEY));
+  return new Set(Buffer.concat(bytes).toString("latin1").match(WORKLOAD_KEY_PATTERN));
 }
 
 /**
@@ -43,7 +43,7 @@ export class RecoveryChecks {
    * that lineage first has a leader.
    */
   readonly #originBySurvivor = new Map<MemberData, OriginId>();
-  readonly #checked = new WeakSet<MemberData>();
+  readonly #checkedMembers = new WeakSet<MemberData>();
 
   recordAck(key: string): void {
     this.#acknowledgedKeys.add(key);
@@ -72,9 +72,9 @@ export class RecoveryChecks {
     }
     const origin = member?.plan.configuration.origin;
     if (member?.plan.restored === undefined || origin === undefined) return;
-    if (this.#checked.has(member)) return;
-    this.#checked.add(member);
-    this.#checkInitialKeys(origin, keysOn(member));
+    if (this.#checkedMembers.has(member)) return;
+    this.#checkedMembers.add(member);
+    this.#checkInitialKeys(origin, keysOnDisk(member));
   }
 
   /**
@@ -102,9 +102,11 @@ export class RecoveryChecks {
       .filter(({ disk }) => disk.lastTerm === lastTerm)
       .reduce((a, b) => (b.disk.lastIndex > a.disk.lastIndex ? b : a));
     const acknowledged = survivors.flatMap((data) =>
-      [...keysOn(data)].filter((key) => this.#acknowledgedKeys.has(key)),
+      [...keysOnDisk(data)].filter((key) => this.#acknowledgedKeys.has(key)),
     );
-    const lost = [...keysOn(mostUpToDate), ...acknowledged].filter((key) => !initialKeys.has(key));
+    const lost = [...keysOnDisk(mostUpToDate), ...acknowledged].filter(
+      (key) => !initialKeys.has(key),
+    );
     requireInvariant(
       survivors.length === founders.length && lost.length === 0,
       "Acknowledged Writes Survive",

@@ -4,12 +4,12 @@ import { majorityOf } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
-import { RecoverySite } from "./recovery-site.ts";
+import { RecoveryHostGroup } from "./recovery-host-group.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import { FaultPhase } from "../machine/testbed.ts";
 
-const FAULTS_MS = 20_000;
+const FAULT_PHASE_MAX_MS = 20_000;
 
 /** Statistics of a run, so that a test can check that the intended situations occurred. */
 export interface RecoveryReport {
@@ -44,7 +44,7 @@ export async function simulateRecovery(
   onEvent: ((line: string) => void) | null = null,
   parts: NodeParts = {},
 ): Promise<RecoveryReport> {
-  const site = new RecoverySite(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent, parts);
+  const site = new RecoveryHostGroup(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent, parts);
   const { testbed, checks } = site;
   const random = testbed.random.fork("faults");
   return await runExclusively(testbed.promises, async () => {
@@ -55,7 +55,7 @@ export async function simulateRecovery(
     const survivors = await loseMajority(site, random);
     const faults = new RecoveryFaults(site, survivors, random, seed % 3 === 0);
     await testbed.runFor(1000);
-    await testbed.runUntil(() => site.leaders().length > 0, FAULTS_MS);
+    await testbed.runUntil(() => site.leaders().length > 0, FAULT_PHASE_MAX_MS);
     await testbed.runFor(random.pick([500, 3000]));
     faults.stop();
     site.isWriting = false;
@@ -80,11 +80,11 @@ export async function simulateRecovery(
  * Crashes a majority, and returns the survivors. Their logs differ: some lag, and a deposed leader
  * has uncommitted entries.
  */
-async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<SimNode[]> {
+async function loseMajority(site: RecoveryHostGroup, random: SeededRandom): Promise<SimNode[]> {
   const { testbed, hosts } = site;
   const lost = [...hosts];
-  const count = hosts.length - majorityOf(hosts.length);
-  const survivors = Array.from({ length: count }, () =>
+  const survivorCount = hosts.length - majorityOf(hosts.length);
+  const survivors = Array.from({ length: survivorCount }, () =>
     lost.splice(random.below(lost.length), 1),
   ).flat();
   await testbed.runFor(random.between(300, 1500));
@@ -109,14 +109,14 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
  */
 class RecoveryFaults {
   readonly counts = { aimedCrashes: 0, killedCommands: 0, cancelled: 0 };
-  readonly #site: RecoverySite;
+  readonly #site: RecoveryHostGroup;
   readonly #survivors: readonly SimNode[];
   readonly #random: SeededRandom;
   readonly #killCallbacks: (() => void)[] = [];
   readonly #phase: FaultPhase;
 
   constructor(
-    site: RecoverySite,
+    site: RecoveryHostGroup,
     survivors: readonly SimNode[],
     random: SeededRandom,
     restartsLostMembers: boolean,
@@ -126,10 +126,12 @@ class RecoveryFaults {
     this.#random = random;
     this.#phase = new FaultPhase(site.testbed, this.#random);
     const crashChance = random.pick([0.2, 0.4, 0.6]);
-    let stepsUntilReturn = restartsLostMembers ? random.between(1, 4 * survivors.length) : Infinity;
-    site.onWritten = (host) => {
-      stepsUntilReturn -= 1;
-      if (stepsUntilReturn === 0) this.#phase.after(0, () => site.startAll());
+    let writesUntilLostMembersRestart = restartsLostMembers
+      ? random.between(1, 4 * survivors.length)
+      : Infinity;
+    site.onNonMemberWrite = (host) => {
+      writesUntilLostMembersRestart -= 1;
+      if (writesUntilLostMembersRestart === 0) this.#phase.after(0, () => site.startAll());
       if (!this.#phase.isActive || !random.chance(crashChance)) return;
       this.counts.aimedCrashes += 1;
       const target = random.chance(0.7) ? host : random.pick(survivors);
@@ -181,7 +183,7 @@ class RecoveryFaults {
 }
 
 /** With every survivor up, following the instructions of `quorate recover` must result in a leader. */
-async function finishRecovery(site: RecoverySite): Promise<SimNode> {
+async function finishRecovery(site: RecoveryHostGroup): Promise<SimNode> {
   await site.testbed.runFor(3000);
   const outcome = site.leaders().length > 0 ? "ok" : await site.waitForOutcome(site.recover());
   if (outcome !== "ok" && outcome.code === "sealedQuorum") {
@@ -199,7 +201,7 @@ async function finishRecovery(site: RecoverySite): Promise<SimNode> {
  * Wipes every host whose data is not from the leader's cluster. Each must then rejoin
  * automatically.
  */
-async function replaceStaleHosts(site: RecoverySite, leader: SimNode): Promise<void> {
+async function replaceStaleHosts(site: RecoveryHostGroup, leader: SimNode): Promise<void> {
   const staleHosts = site.hosts.filter((host) => originOf(host) !== originOf(leader));
   for (const host of staleHosts) host.swapDisk();
   for (const host of staleHosts) host.start();

@@ -7,7 +7,7 @@ import type { FieldGenerator } from "./request-parts.ts";
 /** Repeating a name makes it more likely to be picked. */
 const USERS = ["ann", "ann", "ann", "bob", "root", "u".repeat(64)];
 const ROLES = ["app", "app", "app", "r".repeat(64)];
-const SERIALS = ["0", "1f", "f".repeat(64)];
+const CERTIFICATE_SERIALS = ["0", "1f", "f".repeat(64)];
 
 const CHANGE_WEIGHTS: Readonly<Record<AccessChange["kind"], number>> = {
   addUser: 3,
@@ -30,13 +30,19 @@ const CHANGE_WEIGHTS: Readonly<Record<AccessChange["kind"], number>> = {
  * Generates a random batch of user and role changes. One invalid change fails the whole batch, so
  * some batches first create the user and role that they refer to.
  */
-export function drawAccessChanges(fields: FieldGenerator): AccessChange[] {
-  const { random } = fields;
+export function drawAccessChanges(fieldGenerator: FieldGenerator): AccessChange[] {
+  const { random } = fieldGenerator;
   const names = { user: drawUser(random), role: drawRole(random) };
-  const setUp = ["addUser", "addRole", "grantPermission", "grantRole", "requireTls"] as const;
-  const setupKinds = random.chance(0.3) ? setUp : [];
+  const prerequisiteKinds = [
+    "addUser",
+    "addRole",
+    "grantPermission",
+    "grantRole",
+    "requireTls",
+  ] as const;
+  const leadingKinds = random.chance(0.3) ? prerequisiteKinds : [];
   const randomKinds = drawList(random, 2, () => pickWeighted(random, CHANGE_WEIGHTS));
-  return [...setupKinds, ...randomKinds].map((kind) => drawChange(fields, kind, names));
+  return [...leadingKinds, ...randomKinds].map((kind) => drawChange(fieldGenerator, kind, names));
 }
 
 export function drawPrincipal(random: SeededRandom): Principal | null {
@@ -68,15 +74,15 @@ function drawCredential(random: SeededRandom): Credential {
   const kind = pickWeighted<Credential["kind"]>(random, weights);
   return kind === "password"
     ? { kind, version: random.between(1, 6) }
-    : { kind, serial: random.pick(SERIALS) };
+    : { kind, serial: random.pick(CERTIFICATE_SERIALS) };
 }
 
 function drawChange(
-  fields: FieldGenerator,
+  fieldGenerator: FieldGenerator,
   kind: AccessChange["kind"],
   { user, role }: { readonly user: string; readonly role: string },
 ): AccessChange {
-  const { random } = fields;
+  const { random } = fieldGenerator;
   switch (kind) {
     case "addUser":
     case "setPassword":
@@ -91,17 +97,21 @@ function drawChange(
       return { kind, role };
     case "grantPermission": {
       const type = pickWeighted<PermissionType>(random, { read: 1, write: 1, readwrite: 3 });
-      return { kind, role, permission: { type, ...fields.range() } };
+      return { kind, role, permission: { type, ...fieldGenerator.range() } };
     }
     case "revokePermission":
-      return { kind, role, range: fields.range() };
+      return { kind, role, range: fieldGenerator.range() };
     case "addCertificate": {
       const expiresAtMs = random.pick([0, 4_000_000_000_000, Number.MAX_SAFE_INTEGER]);
       const issuer = random.pick(["ca", "~".repeat(64)]);
-      return { kind, user, certificate: { serial: random.pick(SERIALS), expiresAtMs, issuer } };
+      return {
+        kind,
+        user,
+        certificate: { serial: random.pick(CERTIFICATE_SERIALS), expiresAtMs, issuer },
+      };
     }
     case "revokeCertificate":
-      return { kind, user, serial: random.pick(SERIALS) };
+      return { kind, user, serial: random.pick(CERTIFICATE_SERIALS) };
     case "requireTls":
     case "enableAuth":
     case "disableAuth":

@@ -15,11 +15,11 @@ import type { StoreRequestType } from "./store-requests.ts";
 
 /**
  * Defined by exclusion, so that a new request type fails to compile until it has a generator in
- * `CONTROL_REQUESTS` or `STORE_REQUESTS`.
+ * `CONTROL_REQUEST_GENERATORS` or `STORE_REQUEST_GENERATORS`.
  */
 export type ControlRequestType = Exclude<RequestType, StoreRequestType>;
 
-export const CONTROL_REQUESTS: {
+export const CONTROL_REQUEST_GENERATORS: {
   readonly [T in ControlRequestType]: (random: SeededRandom) => FieldsOf<T>;
 } = {
   Cancel: () => ({}),
@@ -28,50 +28,53 @@ export const CONTROL_REQUESTS: {
   ActAs: (random) => ({
     principal: drawPrincipal(random),
     address: drawAddress(random),
-    issuedAtMs: random.pick([undefined, drawCount(random)]),
+    issuedAtMs: random.pick([undefined, drawWholeNumber(random)]),
   }),
   Status: (random) => ({
     leadWaitMs: random.pick([undefined, 1, 100]),
     member: random.pick([undefined, drawNodeId(random)]),
   }),
   Subscribe: (random) => ({
-    resume: orNull(random, { bootId: drawToken(random), sequence: drawCount(random) }),
+    resume: randomlyNull(random, { bootId: drawHexId(random), sequence: drawWholeNumber(random) }),
     stateRateMaxHz: random.pick([1, 30]),
-    eventBacklogMax: drawCount(random),
+    eventBacklogMax: drawWholeNumber(random),
   }),
   Query: (random) => ({
     query: new Uint8Array(random.pick([0, 1, 100])),
     consistency: random.pick(["linearizable", "stale"] as const),
-    maxStalenessMs: orNull(random, drawCount(random)),
-    minIndex: drawCount(random),
+    maxStalenessMs: randomlyNull(random, drawWholeNumber(random)),
+    minIndex: drawWholeNumber(random),
     waitMs: random.pick([0, 1, 100]),
   }),
-  Measure: (random) => ({ durationMs: drawCount(random) }),
-  ReadLog: (random) => ({ lastIndex: orNull(random, drawCount(random)), count: drawCount(random) }),
+  Measure: (random) => ({ durationMs: drawWholeNumber(random) }),
+  ReadLog: (random) => ({
+    lastIndex: randomlyNull(random, drawWholeNumber(random)),
+    count: drawWholeNumber(random),
+  }),
   ReadTrace: (random) => ({
-    bootId: orNull(random, drawToken(random)),
-    position: drawCount(random),
+    bootId: randomlyNull(random, drawHexId(random)),
+    position: drawWholeNumber(random),
   }),
   OpenBackup: (random) => ({
     isStale: random.chance(0.5),
     omitsHistory: random.chance(0.5) || undefined,
   }),
-  ReadBackup: (random) => ({ handle: drawCount(random) }),
+  ReadBackup: (random) => ({ handle: drawWholeNumber(random) }),
   ReadEntries: (random) => ({
-    after: orNull(random, {
-      index: drawCount(random),
-      term: drawCount(random),
-      revision: drawCount(random),
-      epochNumber: drawCount(random),
-      epochId: drawCount(random),
+    after: randomlyNull(random, {
+      index: drawWholeNumber(random),
+      term: drawWholeNumber(random),
+      revision: drawWholeNumber(random),
+      epochNumber: drawWholeNumber(random),
+      epochId: drawWholeNumber(random),
     }),
   }),
-  CloseBackup: (random) => ({ handle: drawCount(random), isSaved: random.chance(0.5) }),
-  MoveLeader: (random) => ({ target: orNull(random, drawNodeId(random)) }),
+  CloseBackup: (random) => ({ handle: drawWholeNumber(random), isSaved: random.chance(0.5) }),
+  MoveLeader: (random) => ({ target: randomlyNull(random, drawNodeId(random)) }),
   FinishUpgrade: (random) => ({ dryRun: random.chance(0.5) }),
   ChangeMembers: (random) => ({
     change: drawMembersChange(random),
-    expectedConfigurationIndex: orNull(random, drawCount(random)),
+    expectedConfigurationIndex: randomlyNull(random, drawWholeNumber(random)),
     force: random.chance(0.5),
     dryRun: random.chance(0.5),
   }),
@@ -83,36 +86,39 @@ export const CONTROL_REQUESTS: {
   }),
   SetFaults: (random) => ({
     rules: drawList(random, 2, () => drawLinkFault(random)),
-    ttlMs: drawCount(random),
+    ttlMs: drawWholeNumber(random),
   }),
   ExpireTimer: () => ({}),
   /** Injects a fault into a link, the disk, or the handling of selected messages. */
-  AimFault: (random) => ({ fault: orNull(random, drawFault(random)), ttlMs: drawCount(random) }),
+  AimFault: (random) => ({
+    fault: randomlyNull(random, drawFault(random)),
+    ttlMs: drawWholeNumber(random),
+  }),
   /** Founds, that is bootstraps, a new cluster. `founders` are its initial members. */
   Found: (random) => ({
     step: pickWeighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
-    ballot: 1 + drawCount(random),
-    founders: [{ id: drawNodeId(random), incarnation: drawToken(random) }],
+    ballot: 1 + drawWholeNumber(random),
+    founders: [{ id: drawNodeId(random), incarnation: drawHexId(random) }],
     restore: random.pick([undefined, drawRestorePlan(random)]),
   }),
   Upload: (random) => ({
-    ballot: 1 + drawCount(random),
-    offset: drawCount(random),
-    bytes: new Uint8Array(drawCount(random)),
+    ballot: 1 + drawWholeNumber(random),
+    offset: drawWholeNumber(random),
+    bytes: new Uint8Array(drawWholeNumber(random)),
   }),
   Recover: (random) => ({
     step: pickWeighted<RecoverRequest["step"]>(random, { inspect: 1, seal: 1, unseal: 1 }),
-    plan: orNull(random, drawRecoveryPlan(random)),
+    plan: randomlyNull(random, drawRecoveryPlan(random)),
   }),
-  ReadCopy: (random) => ({ offset: drawCount(random) }),
+  ReadCopy: (random) => ({ offset: drawWholeNumber(random) }),
 };
 
 const drawNodeId = (random: SeededRandom): string => `n${random.between(1, 5)}`;
 const drawAddress = (random: SeededRandom): string => `${drawNodeId(random)}.invalid:7001`;
-const drawToken = (random: SeededRandom): string => random.pick(["a", "b"]).repeat(16);
-const drawCount = (random: SeededRandom): number => random.pick([0, 1, 2, 1000]);
+const drawHexId = (random: SeededRandom): string => random.pick(["a", "b"]).repeat(16);
+const drawWholeNumber = (random: SeededRandom): number => random.pick([0, 1, 2, 1000]);
 
-function orNull<Value>(random: SeededRandom, value: Value): Value | null {
+function randomlyNull<Value>(random: SeededRandom, value: Value): Value | null {
   return random.chance(0.5) ? value : null;
 }
 
@@ -138,7 +144,7 @@ function drawLinkFault(random: SeededRandom): LinkFault {
     peer: drawNodeId(random),
     direction: pickWeighted<LinkFault["direction"]>(random, { to: 1, from: 1 }),
     dropRate: random.pick([0, 0.5, 1]),
-    delayMs: drawCount(random),
+    delayMs: drawWholeNumber(random),
   };
 }
 
@@ -146,10 +152,10 @@ function drawFault(random: SeededRandom): AimedFault {
   const kind = pickWeighted<AimedFault["kind"]>(random, { link: 1, disk: 1, gate: 1 });
   switch (kind) {
     case "link":
-      return { kind, ...drawLinkFault(random), jitterMs: drawCount(random) };
+      return { kind, ...drawLinkFault(random), jitterMs: drawWholeNumber(random) };
     case "disk": {
       const trouble = pickWeighted<DiskFault["trouble"]>(random, { slow: 1, full: 1, failing: 1 });
-      return { kind, trouble, delayMs: drawCount(random) };
+      return { kind, trouble, delayMs: drawWholeNumber(random) };
     }
     case "gate":
       return {
@@ -157,25 +163,25 @@ function drawFault(random: SeededRandom): AimedFault {
         action: pickWeighted<Gate["action"]>(random, { hold: 1, drop: 1, crash: 1 }),
         direction: pickWeighted<Gate["direction"]>(random, { to: 1, from: 1 }),
         message: random.pick([...GATED_CLIENT_MESSAGES, ...GATED_PEER_MESSAGES]),
-        peer: orNull(random, drawNodeId(random)),
-        index: orNull(random, drawCount(random)),
-        commit: orNull(random, drawCount(random)),
-        term: orNull(random, drawCount(random)),
+        peer: randomlyNull(random, drawNodeId(random)),
+        index: randomlyNull(random, drawWholeNumber(random)),
+        commit: randomlyNull(random, drawWholeNumber(random)),
+        term: randomlyNull(random, drawWholeNumber(random)),
       };
   }
 }
 
 function drawRestorePlan(random: SeededRandom): Required<RestorePlan> {
   return {
-    backupId: drawToken(random),
-    sizeBytes: drawCount(random),
-    revision: drawCount(random),
-    replaces: drawList(random, 2, () => drawToken(random)),
+    backupId: drawHexId(random),
+    sizeBytes: drawWholeNumber(random),
+    revision: drawWholeNumber(random),
+    replaces: drawList(random, 2, () => drawHexId(random)),
     addresses: drawList(random, 2, () => ({
       id: drawNodeId(random),
       address: drawAddress(random),
     })),
-    unrecordedSinceMs: drawCount(random),
+    unrecordedSinceMs: drawWholeNumber(random),
   };
 }
 
@@ -184,12 +190,12 @@ function drawRecoveryPlan(random: SeededRandom): RecoveryPlan {
     id: drawNodeId(random),
     name: drawNodeId(random),
     address: drawAddress(random),
-    incarnation: drawToken(random),
-    lastLogIndex: drawCount(random),
-    lastLogTerm: drawCount(random),
+    incarnation: drawHexId(random),
+    lastLogIndex: drawWholeNumber(random),
+    lastLogTerm: drawWholeNumber(random),
   };
   return {
-    id: drawToken(random),
+    id: drawHexId(random),
     survivors: [survivor],
     lost: drawList(random, 2, () => drawNodeId(random)),
   };

@@ -25,7 +25,7 @@ export class KnownSessions {
   }
 
   /** Picks a session id: usually one of the newest, because older sessions have probably ended. */
-  id(): number {
+  pickSessionId(): number {
     const newest = [...this.#lastSerials.keys()].slice(-3);
     const isKnown = newest.length > 0 && this.#random.chance(0.95);
     return isKnown ? this.#random.pick(newest) : this.#random.between(1, 20);
@@ -38,7 +38,7 @@ export class KnownSessions {
   nextOperation(): SessionOperation | null {
     const random = this.#random;
     if (!random.chance(this.#lastSerials.size > 0 ? 0.6 : 0.03)) return null;
-    const sessionId = this.id();
+    const sessionId = this.pickSessionId();
     const last = this.#lastSerials.get(sessionId) ?? 0;
     if (random.chance(0.05)) {
       return { sessionId, serial: random.below(last + 2), ackedBelow: random.below(3) };

@@ -4,12 +4,12 @@ import { drawPrincipal } from "./access-changes.ts";
 import type { RequestOf, RequestType } from "./complete.ts";
 import { pickWeighted } from "./complete.ts";
 import type { ControlRequestType } from "./control-requests.ts";
-import { CONTROL_REQUESTS } from "./control-requests.ts";
+import { CONTROL_REQUEST_GENERATORS } from "./control-requests.ts";
 import { KnownSessions } from "./known-sessions.ts";
 import type { RequestLimits, StoreView } from "./request-parts.ts";
 import { NODE_LIMITS, FieldGenerator } from "./request-parts.ts";
 import type { StoreRequestType } from "./store-requests.ts";
-import { STORE_REQUESTS, STORE_WEIGHTS } from "./store-requests.ts";
+import { STORE_REQUEST_GENERATORS, STORE_REQUEST_WEIGHTS } from "./store-requests.ts";
 import { drawConditionalWrite } from "./transactions.ts";
 
 export type StoreRequest = RequestOf<StoreRequestType>;
@@ -24,8 +24,8 @@ export interface GeneratorOptions {
   readonly favorsConditionalWrites?: boolean;
 }
 
-const STORE_TYPES = Object.keys(STORE_REQUESTS) as StoreRequestType[];
-const CONTROL_TYPES = Object.keys(CONTROL_REQUESTS) as ControlRequestType[];
+const STORE_REQUEST_TYPES = Object.keys(STORE_REQUEST_GENERATORS) as StoreRequestType[];
+const CONTROL_REQUEST_TYPES = Object.keys(CONTROL_REQUEST_GENERATORS) as ControlRequestType[];
 /** How many recent writes are remembered as candidates for a retry. */
 const RETRY_CANDIDATES_MAX = 16;
 
@@ -36,36 +36,39 @@ const RETRY_CANDIDATES_MAX = 16;
  */
 export class RequestGenerator {
   readonly #random: SeededRandom;
-  readonly #fields: FieldGenerator;
+  readonly #fieldGenerator: FieldGenerator;
   readonly #sessions: KnownSessions;
-  readonly #weights = { ...STORE_WEIGHTS };
+  readonly #weights = { ...STORE_REQUEST_WEIGHTS };
   readonly #favorsConditionalWrites: boolean;
   /** Recent writes that have a session. */
-  #retriable: StoreRequest[] = [];
-  #requestId = 0;
+  #retryCandidates: StoreRequest[] = [];
+  #lastRequestId = 0;
 
   constructor(random: SeededRandom, options: GeneratorOptions) {
     const { store, keyCount, limits, favorsConditionalWrites = false } = options;
     this.#favorsConditionalWrites = favorsConditionalWrites;
     this.#random = random;
-    this.#fields = new FieldGenerator(random, store, keyCount, { ...NODE_LIMITS, ...limits });
+    this.#fieldGenerator = new FieldGenerator(random, store, keyCount, {
+      ...NODE_LIMITS,
+      ...limits,
+    });
     this.#sessions = new KnownSessions(random);
     // Give each run its own mix of request types. With one fixed mix, the store would be in a
     // similar state in every run. For example, it might always have been compacted recently.
-    for (const type of STORE_TYPES) this.#weights[type] *= random.pick([0.2, 1, 1, 3]);
+    for (const type of STORE_REQUEST_TYPES) this.#weights[type] *= random.pick([0.2, 1, 1, 3]);
   }
 
   /** The next request of a workload. Sometimes it is a retry of an earlier write in a session. */
   next(): StoreRequest {
-    if (this.#retriable.length > 0 && this.#random.chance(0.08)) {
-      return { ...this.#random.pick(this.#retriable), requestId: ++this.#requestId };
+    if (this.#retryCandidates.length > 0 && this.#random.chance(0.08)) {
+      return { ...this.#random.pick(this.#retryCandidates), requestId: ++this.#lastRequestId };
     }
     const isConditional = this.#favorsConditionalWrites && this.#random.chance(0.6);
     const request = isConditional
-      ? { ...this.oneOf(["Txn"]), transaction: drawConditionalWrite(this.#fields) }
-      : this.oneOf(STORE_TYPES);
+      ? { ...this.oneOf(["Txn"]), transaction: drawConditionalWrite(this.#fieldGenerator) }
+      : this.oneOf(STORE_REQUEST_TYPES);
     if ("session" in request && request.session !== null) {
-      this.#retriable = [...this.#retriable.slice(1 - RETRY_CANDIDATES_MAX), request];
+      this.#retryCandidates = [...this.#retryCandidates.slice(1 - RETRY_CANDIDATES_MAX), request];
     }
     return request;
   }
@@ -74,13 +77,16 @@ export class RequestGenerator {
   oneOf<T extends StoreRequestType>(types: readonly T[]): RequestOf<T> {
     const weights = Object.fromEntries(types.map((type) => [type, this.#weights[type]]));
     const type = pickWeighted(this.#random, weights as Record<T, number>);
-    return this.#request(type, STORE_REQUESTS[type](this.#fields, this.#sessions));
+    return this.#buildRequest(
+      type,
+      STORE_REQUEST_GENERATORS[type](this.#fieldGenerator, this.#sessions),
+    );
   }
 
   /** A request that is not about the store. It may disrupt the cluster. */
   control(): RequestOf<ControlRequestType> {
-    const type = this.#random.pick(CONTROL_TYPES);
-    return this.#request(type, CONTROL_REQUESTS[type](this.#random));
+    const type = this.#random.pick(CONTROL_REQUEST_TYPES);
+    return this.#buildRequest(type, CONTROL_REQUEST_GENERATORS[type](this.#random));
   }
 
   /**
@@ -96,11 +102,11 @@ export class RequestGenerator {
     if (reply.type === "SessionReply" && reply.ttlMs > 0) this.#sessions.add(reply.sessionId);
   }
 
-  #request<T extends RequestType>(type: T, fields: object): RequestOf<T> {
+  #buildRequest<T extends RequestType>(type: T, fields: object): RequestOf<T> {
     const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
     return {
       type,
-      requestId: ++this.#requestId,
+      requestId: ++this.#lastRequestId,
       ...Object.fromEntries(definedFields),
     } as RequestOf<T>;
   }

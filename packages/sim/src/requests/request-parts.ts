@@ -33,7 +33,7 @@ export const NODE_LIMITS: RequestLimits = {
 };
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
-const ZERO = Uint8Array.of(0);
+const ZERO_BYTE_KEY = Uint8Array.of(0);
 /**
  * A revision that no store reaches. It is worth testing, because the etcd API layer substitutes it
  * for negative revisions and negative comparison operands.
@@ -43,7 +43,7 @@ const UNREACHABLE_REVISION = Number.MAX_SAFE_INTEGER;
  * Lease ids, in hexadecimal. There are only a few, so that clients use each other's leases. The
  * last is -1 as an int64, because etcd clients can choose negative ids.
  */
-const LEASES: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
+const LEASE_IDS: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
 /**
  * Boundary sizes for values: thresholds at which the store or the log changes behaviour, and the
  * size limits of older data formats.
@@ -75,15 +75,20 @@ export class FieldGenerator {
     const ordinaryKey = `key-${random.below(this.#keyCount)}`;
     if (!random.chance(this.#edgeCaseChance)) return toBytes(ordinaryKey);
     if (random.chance(0.1)) return toBytes("k".repeat(random.pick([0, limits.keyBytes + 1])));
-    const longest = [ordinaryKey.padEnd(limits.keyBytes, "\0"), "\u00FF".repeat(limits.keyBytes)];
-    return toBytes(random.pick(["\0", "\u00FF", "key-", `${ordinaryKey}\0`, ...longest]));
+    const maxLengthKeys = [
+      ordinaryKey.padEnd(limits.keyBytes, "\0"),
+      "\u00FF".repeat(limits.keyBytes),
+    ];
+    return toBytes(random.pick(["\0", "\u00FF", "key-", `${ordinaryKey}\0`, ...maxLengthKeys]));
   }
 
   value(): Uint8Array {
     const { random, limits } = this;
     if (!random.chance(this.#edgeCaseChance)) return toBytes(`v${random.below(1_000_000)}`);
     if (random.chance(0.5)) return NO_BYTES;
-    const boundaries = VALUE_BOUNDARY_BYTES.filter((step) => step < limits.valueBytes);
+    const boundaries = VALUE_BOUNDARY_BYTES.filter(
+      (boundaryBytes) => boundaryBytes < limits.valueBytes,
+    );
     const sizeBytes = random.pick([...boundaries, limits.valueBytes]) + random.below(2);
     return new Uint8Array(sizeBytes).fill(random.below(256));
   }
@@ -98,9 +103,9 @@ export class FieldGenerator {
       case "between":
         return { key, rangeEnd: this.key() };
       case "open":
-        return { key, rangeEnd: ZERO };
+        return { key, rangeEnd: ZERO_BYTE_KEY };
       case "all":
-        return { key: ZERO, rangeEnd: ZERO };
+        return { key: ZERO_BYTE_KEY, rangeEnd: ZERO_BYTE_KEY };
     }
   }
 
@@ -112,10 +117,20 @@ export class FieldGenerator {
     const { random } = this;
     const { revision, compactRevision } = this.store;
     if (random.chance(0.02)) return random.pick([0, UNREACHABLE_REVISION]);
-    const first = Math.max(1, compactRevision);
-    if (first < revision && random.chance(0.5)) return random.between(first, revision);
-    const edges = [first - 1, first, first + 1, revision - 1, revision, revision, revision + 1];
-    return Math.max(1, random.pick(edges));
+    const oldestReadable = Math.max(1, compactRevision);
+    if (oldestReadable < revision && random.chance(0.5)) {
+      return random.between(oldestReadable, revision);
+    }
+    const boundaryRevisions = [
+      oldestReadable - 1,
+      oldestReadable,
+      oldestReadable + 1,
+      revision - 1,
+      revision,
+      revision,
+      revision + 1,
+    ];
+    return Math.max(1, random.pick(boundaryRevisions));
   }
 
   /** A revision with this probability, and otherwise 0. */
@@ -123,7 +138,7 @@ export class FieldGenerator {
     return this.random.chance(probability) ? this.revision() : 0;
   }
 
-  selection(): RangeSelection {
+  rangeSelection(): RangeSelection {
     const { random } = this;
     return {
       ...this.range(),
@@ -147,7 +162,7 @@ export class FieldGenerator {
   }
 
   lease(): LeaseId {
-    return this.random.pick(LEASES);
+    return this.random.pick(LEASE_IDS);
   }
 
   leaseTtlMs(): number {

@@ -20,7 +20,7 @@ export type StoreRequestType = Extract<
  * The relative frequency of each request type. Each `RequestGenerator` scales these by random
  * factors.
  */
-export const STORE_WEIGHTS: Readonly<Record<StoreRequestType, number>> = {
+export const STORE_REQUEST_WEIGHTS: Readonly<Record<StoreRequestType, number>> = {
   Get: 3,
   Range: 6,
   Watch: 3,
@@ -43,18 +43,18 @@ export const STORE_WEIGHTS: Readonly<Record<StoreRequestType, number>> = {
   RevisionAt: 1,
 };
 
-export const STORE_REQUESTS: {
+export const STORE_REQUEST_GENERATORS: {
   readonly [T in StoreRequestType]: (
     fields: FieldGenerator,
     sessions: KnownSessions,
   ) => FieldsOf<T>;
 } = {
-  Get: (fields) => ({ key: fields.key(), ...freshness(fields) }),
+  Get: (fields) => ({ key: fields.key(), ...drawConsistencyOptions(fields) }),
   Range: (fields) => ({
-    ...fields.selection(),
-    ...freshness(fields),
-    wantsPacked: flag(fields),
-    countsRest: flag(fields),
+    ...fields.rangeSelection(),
+    ...drawConsistencyOptions(fields),
+    wantsPacked: drawOptionalFlag(fields),
+    countsRest: drawOptionalFlag(fields),
   }),
   Watch: (fields) => ({
     ...fields.range(),
@@ -63,14 +63,17 @@ export const STORE_REQUESTS: {
     noPut: fields.random.chance(0.12),
     noDelete: fields.random.chance(0.12),
     minRevision: fields.revisionOrZero(0.2),
-    wantsProgress: flag(fields),
+    wantsProgress: drawOptionalFlag(fields),
   }),
   Put: (fields, sessions) => ({
-    ...conditionalKey(fields),
+    ...drawKeyAndCondition(fields),
     value: fields.value(),
     session: sessions.nextOperation(),
   }),
-  Delete: (fields, sessions) => ({ ...conditionalKey(fields), session: sessions.nextOperation() }),
+  Delete: (fields, sessions) => ({
+    ...drawKeyAndCondition(fields),
+    session: sessions.nextOperation(),
+  }),
   Txn: (fields, sessions) => ({
     transaction: drawTransaction(fields),
     session: sessions.nextOperation(),
@@ -98,10 +101,10 @@ export const STORE_REQUESTS: {
     keys: fields.random.chance(0.7),
     keysAfter: fields.random.pick([undefined, NO_BYTES, fields.key()]),
   }),
-  Leases: (fields) => ({ acceptsJoined: flag(fields) }),
+  Leases: (fields) => ({ acceptsJoined: drawOptionalFlag(fields) }),
   OpenSession: () => ({}),
-  KeepSession: (_fields, sessions) => ({ sessionId: sessions.id() }),
-  CloseSession: (_fields, sessions) => ({ sessionId: sessions.id() }),
+  KeepSession: (_fields, sessions) => ({ sessionId: sessions.pickSessionId() }),
+  CloseSession: (_fields, sessions) => ({ sessionId: sessions.pickSessionId() }),
   ChangeAccess: (fields) => ({ changes: drawAccessChanges(fields) }),
   ReadAccess: () => ({}),
   History: (fields) => ({
@@ -123,11 +126,11 @@ export const STORE_REQUESTS: {
   }),
 };
 
-function flag({ random }: FieldGenerator): true | undefined {
+function drawOptionalFlag({ random }: FieldGenerator): true | undefined {
   return random.chance(0.5) ? true : undefined;
 }
 
-function freshness(fields: FieldGenerator): Omit<FieldsOf<"Get">, "key"> {
+function drawConsistencyOptions(fields: FieldGenerator): Omit<FieldsOf<"Get">, "key"> {
   return {
     consistency: pickWeighted<ReadConsistency>(fields.random, { linearizable: 2, stale: 1 }),
     maxStalenessMs: fields.random.pick([null, null, 0, 1000]),
@@ -135,9 +138,12 @@ function freshness(fields: FieldGenerator): Omit<FieldsOf<"Get">, "key"> {
   };
 }
 
-function conditionalKey(fields: FieldGenerator): Omit<FieldsOf<"Delete">, "session"> {
+function drawKeyAndCondition(fields: FieldGenerator): Omit<FieldsOf<"Delete">, "session"> {
   const key = fields.key();
   if (fields.random.chance(0.7)) return { key, ifRevision: null };
-  const current = fields.store.recordOf(key)?.modRevision ?? 0;
-  return { key, ifRevision: fields.random.chance(0.7) ? current : fields.revisionOrZero(0.5) };
+  const currentModRevision = fields.store.recordOf(key)?.modRevision ?? 0;
+  return {
+    key,
+    ifRevision: fields.random.chance(0.7) ? currentModRevision : fields.revisionOrZero(0.5),
+  };
 }

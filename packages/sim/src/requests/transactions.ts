@@ -18,11 +18,19 @@ const ATTEMPTS_MAX = 8;
  */
 export function drawTransaction(fields: FieldGenerator): Transaction {
   const { random } = fields;
-  if (random.chance(0.02)) return random.chance(0.5) ? drawWidest(fields) : drawDeepest(fields);
-  const draw = random.chance(0.25) ? () => drawOnOneKey(fields) : () => drawNested(fields, 3);
+  if (random.chance(0.02)) {
+    return random.chance(0.5) ? drawAtOperationLimit(fields) : drawAtNestingLimit(fields);
+  }
+  const draw = random.chance(0.25)
+    ? () => drawSingleKeyTransaction(fields)
+    : () => drawNested(fields, 3);
   let transaction = draw();
   if (random.chance(0.12)) return transaction;
-  for (let left = ATTEMPTS_MAX; left > 0 && validateTransaction(transaction) !== null; left--) {
+  for (
+    let attemptsLeft = ATTEMPTS_MAX;
+    attemptsLeft > 0 && validateTransaction(transaction) !== null;
+    attemptsLeft--
+  ) {
     transaction = draw();
   }
   return transaction;
@@ -37,22 +45,22 @@ export function drawConditionalWrite(fields: FieldGenerator): Transaction {
   const guarded = random.chance(0.4) ? drawGuardedWrite(fields) : null;
   if (guarded !== null) return guarded;
   const compare = random.chance(0.2) ? [] : [drawCompare(fields)];
-  const oneKey = { key: compare[0]?.key ?? fields.key(), rangeEnd: NO_BYTES };
-  const step = (): Operation => {
+  const singleKeyRange = { key: compare[0]?.key ?? fields.key(), rangeEnd: NO_BYTES };
+  const drawStep = (): Operation => {
     const drawn = drawOperation(fields, 1);
-    return random.chance(0.8) ? { ...drawn, ...oneKey } : drawn;
+    return random.chance(0.8) ? { ...drawn, ...singleKeyRange } : drawn;
   };
   const countQuery: Operation = {
     kind: "range",
-    ...fields.selection(),
-    ...oneKey,
+    ...fields.rangeSelection(),
+    ...singleKeyRange,
     countOnly: true,
   };
-  const branch = (): Operation[] => {
-    if (random.chance(0.7)) return [step()];
-    return random.pick([[], [countQuery, step()], [step(), step()]]);
+  const drawBranch = (): Operation[] => {
+    if (random.chance(0.7)) return [drawStep()];
+    return random.pick([[], [countQuery, drawStep()], [drawStep(), drawStep()]]);
   };
-  return { compare, success: branch(), failure: branch() };
+  return { compare, success: drawBranch(), failure: drawBranch() };
 }
 
 /**
@@ -74,7 +82,7 @@ function drawGuardedWrite(fields: FieldGenerator): Transaction | null {
  * Generates a transaction whose operations all use one key. With many keys, independently chosen
  * operations would rarely overlap.
  */
-function drawOnOneKey(fields: FieldGenerator): Transaction {
+function drawSingleKeyTransaction(fields: FieldGenerator): Transaction {
   const { random } = fields;
   const key = fields.key();
   const extraOperations = Array.from({ length: random.between(1, 4) }, () =>
@@ -99,7 +107,7 @@ function drawNested(fields: FieldGenerator, depth: number): Transaction {
 }
 
 /** A transaction with the maximum number of operations, or one too many. */
-function drawWidest(fields: FieldGenerator): Transaction {
+function drawAtOperationLimit(fields: FieldGenerator): Transaction {
   const length = fields.limits.operations + fields.random.below(2);
   const keys = fields.random.shuffle(Array.from({ length }, (_, at) => `key-${at}`));
   const put = { ...drawPut(fields), value: Uint8Array.of(1), ignoreValue: false };
@@ -107,9 +115,13 @@ function drawWidest(fields: FieldGenerator): Transaction {
   return { compare: [], success: puts, failure: [] };
 }
 
-function drawDeepest(fields: FieldGenerator): Transaction {
+function drawAtNestingLimit(fields: FieldGenerator): Transaction {
   let transaction: Transaction = { compare: [], success: [drawPut(fields)], failure: [] };
-  for (let left = fields.limits.operations - fields.random.below(2); left > 0; left--) {
+  for (
+    let levelsLeft = fields.limits.operations - fields.random.below(2);
+    levelsLeft > 0;
+    levelsLeft--
+  ) {
     transaction = { compare: [], success: [{ kind: "txn", ...transaction }], failure: [] };
   }
   return transaction;
@@ -124,7 +136,7 @@ function drawOperation(fields: FieldGenerator, depth: number): Operation {
     case "deleteRange":
       return { kind: "deleteRange", ...fields.range(), prevKv: random.chance(0.4) };
     case "range":
-      return { kind: "range", ...fields.selection() };
+      return { kind: "range", ...fields.rangeSelection() };
     case "txn":
       return { kind: "txn", ...drawNested(fields, depth - 1) };
   }
@@ -134,12 +146,12 @@ function drawPut(fields: FieldGenerator): PutOperation {
   const { random } = fields;
   const ignoreValue = random.chance(0.06);
   const ignoreLease = random.chance(0.06);
-  const isContradictory = random.chance(0.2);
+  const contradictsIgnoreFlags = random.chance(0.2);
   return {
     kind: "put",
     key: fields.key(),
-    value: ignoreValue && !isContradictory ? NO_BYTES : fields.value(),
-    lease: (!ignoreLease || isContradictory) && random.chance(0.15) ? fields.lease() : null,
+    value: ignoreValue && !contradictsIgnoreFlags ? NO_BYTES : fields.value(),
+    lease: (!ignoreLease || contradictsIgnoreFlags) && random.chance(0.15) ? fields.lease() : null,
     ignoreValue,
     ignoreLease,
     prevKv: random.chance(0.4),
@@ -160,8 +172,8 @@ function drawCompare(fields: FieldGenerator): Compare {
     less: 1,
     notEqual: 1,
   });
-  const targets = { version: 1, create: 1, mod: 1, value: 1, lease: 1 };
-  const target = pickWeighted<Compare["target"]>(random, targets);
+  const targetWeights = { version: 1, create: 1, mod: 1, value: 1, lease: 1 };
+  const target = pickWeighted<Compare["target"]>(random, targetWeights);
   const fallback = fields.revisionOrZero(0.3);
   switch (target) {
     case "version":

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Coverage, SeededRandom, SimScheduler } from "@quorate/sim";
 import type { NetworkFaults } from "../../src/network/sim-network.ts";
-import { CALM_NETWORK, SimNetwork } from "../../src/network/sim-network.ts";
+import { HEALTHY_NETWORK, SimNetwork } from "../../src/network/sim-network.ts";
 import { Trace } from "../../src/machine/trace.ts";
 
 const MESSAGES = 400;
@@ -22,7 +22,7 @@ function run(faults: Partial<NetworkFaults>, prepare = (_network: SimNetwork) =>
     scheduler,
     new SeededRandom("network"),
     { trace, coverage },
-    { ...CALM_NETWORK, ...faults },
+    { ...HEALTHY_NETWORK, ...faults },
   );
   const received: number[] = [];
   network.attach("n2", (from, frame) => {

@@ -154,14 +154,14 @@ test("SimStreams: a half-open connection reports no error until the remote machi
   const pair = new Pair({ windowBytes: 300 });
   const stream = pair.dial();
   pair.run(10);
-  pair.streams.down("n2", false);
+  pair.streams.takeHostDown("n2", false);
   assert.equal(pair.streams.halfOpenCount, 1);
   stream.write(TEXT);
   pair.run(60_000);
   assert.deepEqual(pair.told, ["n1 connect"]);
   assert.equal(stream.writableLength, TEXT.length - 300);
   // The machine is back, and does not know the connection.
-  pair.streams.up("n2");
+  pair.streams.bringHostUp("n2");
   pair.run(1000);
   assert.deepEqual(pair.told, ["n1 connect", "n1 socket ECONNRESET", "n1 close"]);
   assert.equal(pair.streams.halfOpenCount, 0);
@@ -172,7 +172,7 @@ test("SimStreams: a closed port refuses connections, and a powered-off machine d
   pair.dial(2);
   pair.run(10);
   assert.deepEqual(pair.told, ["n1 socket ECONNREFUSED", "n1 close"]);
-  pair.streams.down("n2", false);
+  pair.streams.takeHostDown("n2", false);
   const waiting = pair.dial();
   pair.run(10_000);
   assert.equal(waiting.connecting, true);

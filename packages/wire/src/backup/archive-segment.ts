@@ -24,8 +24,8 @@ const HASH_BYTES = 32;
  * got. Its `index` is the last archived entry, and its `timeMs` is the last time at which the
  * cluster was known to have no later change.
  */
-export interface SegmentHeader extends t.Of<typeof HEADER> {}
-const HEADER = t.map("segment header", {
+export interface SegmentHeader extends t.Of<typeof HEADER_SCHEMA> {}
+const HEADER_SCHEMA = t.map("segment header", {
   clusterId: t.identifier,
   /**
    * The name of the archive folder for this history of the cluster. Each init, restore or recovery
@@ -80,14 +80,14 @@ export function joinStamps(left: StampRange | null, right: StampRange | null): S
 
 /** Without `entries`, the result is a head. */
 export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[] = []): Buffer {
-  const json = Buffer.from(JSON.stringify(HEADER.decode(header, "header")));
+  const json = Buffer.from(JSON.stringify(HEADER_SCHEMA.decode(header, "header")));
   const preamble = Buffer.alloc(PREAMBLE_BYTES);
   preamble.set(MAGIC);
   preamble.writeUInt32BE(VERSION, 8);
   preamble.writeUInt32BE(json.length, 12);
-  const records = encodeEntries(entries);
-  const hash = createHash("sha256").update(preamble).update(json).update(records).digest();
-  return Buffer.concat([preamble, json, records, hash]);
+  const encodedEntries = encodeEntries(entries);
+  const hash = createHash("sha256").update(preamble).update(json).update(encodedEntries).digest();
+  return Buffer.concat([preamble, json, encodedEntries, hash]);
 }
 
 /**
@@ -110,18 +110,20 @@ export function decodeSegment(data: Uint8Array): Segment {
   if (bytes.readUInt32BE(8) !== VERSION) {
     throw new BackupError("unsupportedVersion", "a newer version of Quorate wrote it");
   }
-  const { header, entries } = parse(body);
+  const { header, entries } = parseHeaderAndEntries(body);
   const firstIndex = header.index - entries.length + 1;
   if (entries.every(({ index }, at) => index === firstIndex + at)) return { header, entries };
   throw new BackupError("damaged", `its entries do not lead up to index ${header.index}`);
 }
 
-function parse(body: Buffer): Segment {
-  const entriesAt = PREAMBLE_BYTES + body.readUInt32BE(12);
+function parseHeaderAndEntries(body: Buffer): Segment {
+  const entriesOffset = PREAMBLE_BYTES + body.readUInt32BE(12);
   try {
-    const json: unknown = JSON.parse(body.toString("utf8", PREAMBLE_BYTES, entriesAt));
-    const records = new Uint8Array(body.buffer, body.byteOffset, body.length).subarray(entriesAt);
-    return { header: HEADER.decode(json, "header"), entries: decodeEntries(records) };
+    const json: unknown = JSON.parse(body.toString("utf8", PREAMBLE_BYTES, entriesOffset));
+    const encodedEntries = new Uint8Array(body.buffer, body.byteOffset, body.length).subarray(
+      entriesOffset,
+    );
+    return { header: HEADER_SCHEMA.decode(json, "header"), entries: decodeEntries(encodedEntries) };
   } catch (cause) {
     throw new BackupError("damaged", `it is malformed: ${(cause as Error).message}`, { cause });
   }

@@ -30,8 +30,8 @@ export class BackupDecoder {
    */
   #buffered: Buffer = Buffer.alloc(0);
   #header: BackupHeader | null = null;
-  #contentBytes = 0;
-  #sizeBytes = 0;
+  #emittedContentBytes = 0;
+  #receivedBytes = 0;
 
   /**
    * @param onContent receives the store's snapshot in chunks, the last of them during
@@ -52,53 +52,56 @@ export class BackupDecoder {
    * @throws {BackupError} if the start is not that of a backup.
    */
   write(chunk: Uint8Array): void {
-    this.#sizeBytes += chunk.length;
-    const rest = this.#header === null ? this.#readStart(chunk) : chunk;
-    if (rest === null) return;
+    this.#receivedBytes += chunk.length;
+    const afterHeader = this.#header === null ? this.#readPreambleAndHeader(chunk) : chunk;
+    if (afterHeader === null) return;
     const buffered = this.#buffered;
     const contentBytes = Math.max(
       0,
-      buffered.length + rest.length - PADDING_MAX_BYTES - TRAILER_BYTES,
+      buffered.length + afterHeader.length - PADDING_MAX_BYTES - TRAILER_BYTES,
     );
-    const fromBuffer = Math.min(buffered.length, contentBytes);
-    this.#emitContent(buffered.subarray(0, fromBuffer));
-    this.#emitContent(rest.subarray(0, contentBytes - fromBuffer));
+    const bufferedContentBytes = Math.min(buffered.length, contentBytes);
+    this.#emitContent(buffered.subarray(0, bufferedContentBytes));
+    this.#emitContent(afterHeader.subarray(0, contentBytes - bufferedContentBytes));
     this.#buffered = Buffer.concat([
-      buffered.subarray(fromBuffer),
-      rest.subarray(contentBytes - fromBuffer),
+      buffered.subarray(bufferedContentBytes),
+      afterHeader.subarray(contentBytes - bufferedContentBytes),
     ]);
   }
 
   /** @throws {BackupError} unless the chunks are exactly one intact backup. */
   finish(): BackupSummary {
     const [header, trailer] = [this.#header, this.#buffered.subarray(-TRAILER_BYTES)];
-    if (this.#sizeBytes === 0) throw new BackupError("incomplete", "it is empty");
+    if (this.#receivedBytes === 0) throw new BackupError("incomplete", "it is empty");
     if (header === null || trailer.length < TRAILER_BYTES || !matchesMagic(trailer, END_MAGIC)) {
       throw new BackupError("incomplete", "it does not end with a trailer, so it is incomplete");
     }
     const contentBytes = Number(trailer.readBigUInt64BE(END_MAGIC.length));
     const tail = this.#buffered.subarray(0, -TRAILER_BYTES);
-    const remainingContentBytes = contentBytes - this.#contentBytes;
+    const remainingContentBytes = contentBytes - this.#emittedContentBytes;
     const padding = tail.subarray(remainingContentBytes);
-    const isValidPadding = paddingFor(this.#sizeBytes) === 0 && padding.every((byte) => byte === 0);
+    const isValidPadding =
+      paddingFor(this.#receivedBytes) === 0 && padding.every((byte) => byte === 0);
     if (
       remainingContentBytes < 0 ||
       remainingContentBytes > tail.length ||
       (padding.length > 0 && !isValidPadding)
     ) {
-      throw damaged("its size differs from the size in its trailer");
+      throw damagedBackupError("its size differs from the size in its trailer");
     }
     this.#emitContent(tail.subarray(0, remainingContentBytes));
     const hash = this.#hash.update(padding).update(trailer.subarray(0, HASH_OFFSET)).digest();
-    if (!hash.equals(trailer.subarray(HASH_OFFSET))) throw damaged("its SHA-256 does not match");
-    return { id: hash.toString("hex"), header, contentBytes, sizeBytes: this.#sizeBytes };
+    if (!hash.equals(trailer.subarray(HASH_OFFSET))) {
+      throw damagedBackupError("its SHA-256 does not match");
+    }
+    return { id: hash.toString("hex"), header, contentBytes, sizeBytes: this.#receivedBytes };
   }
 
   /** Returns the bytes after the header, or null if it is still incomplete. */
-  #readStart(chunk: Uint8Array): Uint8Array | null {
+  #readPreambleAndHeader(chunk: Uint8Array): Uint8Array | null {
     const bytes = Buffer.concat([this.#buffered, chunk]);
     this.#buffered = bytes;
-    if (!matchesMagic(bytes, MAGIC)) throw new BackupError("foreign", describeForeign(bytes));
+    if (!matchesMagic(bytes, MAGIC)) throw new BackupError("foreign", explainNotABackup(bytes));
     if (bytes.length < PREAMBLE_BYTES) return null;
     const version = bytes.readUInt32BE(8);
     if (version !== FORMAT_VERSION) {
@@ -108,7 +111,7 @@ export class BackupDecoder {
       );
     }
     const headerBytes = bytes.readUInt32BE(12);
-    if (headerBytes > HEADER_MAX_BYTES) throw damaged("its header is too large");
+    if (headerBytes > HEADER_MAX_BYTES) throw damagedBackupError("its header is too large");
     const end = PREAMBLE_BYTES + headerBytes;
     if (bytes.length < end) return null;
     this.#header = parseHeader(bytes.toString("utf8", PREAMBLE_BYTES, end));
@@ -120,7 +123,7 @@ export class BackupDecoder {
   #emitContent(content: Uint8Array): void {
     if (content.length === 0) return;
     this.#hash.update(content);
-    this.#contentBytes += content.length;
+    this.#emittedContentBytes += content.length;
     this.#onContent(content);
   }
 }
@@ -131,26 +134,26 @@ function matchesMagic(bytes: Buffer, magic: Buffer): boolean {
 }
 
 /** Explains why the data is not a backup, and identifies the file types most often mistaken for one. */
-function describeForeign(bytes: Buffer): string {
-  const foreign = "it is not a Quorate backup";
+function explainNotABackup(bytes: Buffer): string {
+  const notABackupText = "it is not a Quorate backup";
   const kind = fileKindOf(bytes);
   if (kind === "gzip" || kind === "zstd") {
-    return `${foreign}, but compressed with ${kind}: decompress it first`;
+    return `${notABackupText}, but compressed with ${kind}: decompress it first`;
   }
   if (kind === "etcdSnapshot") {
-    return `${foreign}, but a snapshot of etcd: restore it with etcd, and copy the keys with quorate import`;
+    return `${notABackupText}, but a snapshot of etcd: restore it with etcd, and copy the keys with quorate import`;
   }
-  return `${foreign}: if you stored it encrypted or compressed, undo that first`;
+  return `${notABackupText}: if you stored it encrypted or compressed, undo that first`;
 }
 
 function parseHeader(json: string): BackupHeader {
   try {
     return asBackupHeader(parseShallowJson(json), "header");
   } catch (cause) {
-    throw damaged("its header is invalid", { cause });
+    throw damagedBackupError("its header is invalid", { cause });
   }
 }
 
-function damaged(what: string, options?: ErrorOptions): BackupError {
+function damagedBackupError(what: string, options?: ErrorOptions): BackupError {
   return new BackupError("damaged", `it is damaged: ${what}`, options);
 }

@@ -9,7 +9,7 @@ import { BackupError } from "./backup-error.ts";
 import type { BackupSummary } from "./backup-format.ts";
 import { syncFolderAsync } from "../files/index.ts";
 
-const READ_BYTES = 1024 * 1024;
+const READ_CHUNK_BYTES = 1024 * 1024;
 /**
  * Sync after this many bytes. One large sync at the end would stall the log writes of a node on the
  * same disk.
@@ -40,14 +40,14 @@ export async function readBackupFile(
   try {
     const { size } = await wrapFileError(handle.stat());
     const decoder = new BackupDecoder(onContent);
-    const buffer = Buffer.allocUnsafe(READ_BYTES);
-    for (let bytes = 0; ;) {
+    const buffer = Buffer.allocUnsafe(READ_CHUNK_BYTES);
+    for (let totalReadBytes = 0; ;) {
       signal?.throwIfAborted();
-      const { bytesRead } = await wrapFileError(handle.read(buffer, 0, READ_BYTES, null));
+      const { bytesRead } = await wrapFileError(handle.read(buffer, 0, READ_CHUNK_BYTES, null));
       if (bytesRead === 0) return decoder.finish();
       decoder.write(buffer.subarray(0, bytesRead));
-      bytes += bytesRead;
-      onProgress?.(bytes, size);
+      totalReadBytes += bytesRead;
+      onProgress?.(totalReadBytes, size);
     }
   } finally {
     await handle.close();
@@ -73,10 +73,10 @@ export function writeBackupFile(
   source: BackupSource,
   verifyOptions: Omit<ReadBackupOptions, "onContent"> = {},
 ): Promise<BackupSummary> {
-  return storeBackupFile(path, frameBackup(source), verifyOptions);
+  return storeBackupFile(path, addHeaderAndTrailer(source), verifyOptions);
 }
 
-async function* frameBackup({ header, content }: BackupSource): AsyncGenerator<Uint8Array> {
+async function* addHeaderAndTrailer({ header, content }: BackupSource): AsyncGenerator<Uint8Array> {
   const encoder = new BackupEncoder(header);
   yield encoder.start;
   for await (const chunk of content) {
@@ -103,7 +103,7 @@ export async function storeBackupFile(
   const temporary = `${target}.${randomBytes(4).toString("hex")}.partial`;
   const handle = await wrapFileError(fs.open(temporary, "wx", 0o600));
   try {
-    await writeAll(handle, chunks);
+    await writeAllAndSync(handle, chunks);
     const summary = await readBackupFile(temporary, verifyOptions);
     await wrapFileError(fs.rename(temporary, target));
     await wrapFileError(syncFolderAsync(dirname(target)));
@@ -119,13 +119,16 @@ export async function storeBackupFile(
  * replace the link or the device itself.
  */
 async function resolveTarget(path: string): Promise<string> {
-  const old = await fs.stat(path).catch(() => null);
-  if (old === null) return path;
-  if (!old.isFile()) throw new BackupError("file", "it exists and is not a regular file");
+  const existingStats = await fs.stat(path).catch(() => null);
+  if (existingStats === null) return path;
+  if (!existingStats.isFile()) throw new BackupError("file", "it exists and is not a regular file");
   return wrapFileError(fs.realpath(path));
 }
 
-async function writeAll(handle: FileHandle, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+async function writeAllAndSync(
+  handle: FileHandle,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<void> {
   let unsyncedBytes = 0;
   for await (const chunk of chunks) {
     await wrapFileError(handle.writeFile(chunk));

@@ -30,7 +30,7 @@ export class ClientCall<Request, Response> {
   readonly #stream: ClientHttp2Stream;
   readonly #abortController = new AbortController();
   readonly #input: AsyncIterator<Buffer, undefined>;
-  readonly #onProgress: () => void;
+  readonly #restartIdleTimer: () => void;
   #unread: Buffer = Buffer.alloc(0);
   /** The server's status, or why the call was given up. Null while it is open. */
   #status: EtcdError | "ok" | null = null;
@@ -58,12 +58,14 @@ export class ClientCall<Request, Response> {
     this.#input = stream[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
     // Ignored here, because `next` reports stream errors.
     stream.on("error", () => undefined);
-    stream.once("response", (head) => this.#readStatus(head, head[":status"]));
+    stream.once("response", (responseHeaders) =>
+      this.#readStatus(responseHeaders, responseHeaders[":status"]),
+    );
     stream.once("trailers", (trailers: IncomingHttpHeaders) => this.#readStatus(trailers));
     const cancel = (): void => this.cancel();
     const expire = (): void => void this.#fail(Code.deadlineExceeded, "context deadline exceeded");
     let timer = limitMs === null ? undefined : setTimeout(expire, limitMs);
-    this.#onProgress = () => {
+    this.#restartIdleTimer = () => {
       if (limitMs === null || !isIdleTimeout || stream.destroyed) return;
       clearTimeout(timer);
       timer = setTimeout(expire, limitMs);
@@ -81,11 +83,11 @@ export class ClientCall<Request, Response> {
     if (this.#stream.writable) this.#stream.write(this.#method.request.frame(request));
   }
 
-  /** Tells the server that no more requests follow `last`. */
-  end(last?: Init<Request>): void {
+  /** Tells the server that no more requests follow `lastRequest`. */
+  end(lastRequest?: Init<Request>): void {
     if (!this.#stream.writable) return;
-    if (last === undefined) this.#stream.end();
-    else this.#stream.end(this.#method.request.frame(last));
+    if (lastRequest === undefined) this.#stream.end();
+    else this.#stream.end(this.#method.request.frame(lastRequest));
   }
 
   cancel(): void {
@@ -113,7 +115,9 @@ export class ClientCall<Request, Response> {
   /** Yields the responses. Leaving a `for await` loop early cancels the call. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Response> {
     try {
-      for (let one = await this.next(); one !== null; one = await this.next()) yield one;
+      for (let response = await this.next(); response !== null; response = await this.next()) {
+        yield response;
+      }
     } finally {
       this.cancel();
     }
@@ -132,7 +136,7 @@ export class ClientCall<Request, Response> {
         this.#unread = Buffer.concat(parts);
         return null;
       }
-      this.#onProgress();
+      this.#restartIdleTimer();
       parts.push(value);
       size += value.length;
     }
@@ -144,8 +148,9 @@ export class ClientCall<Request, Response> {
   #readStatus(headers: IncomingHttpHeaders, httpStatus = 200): void {
     const { "grpc-status": code, "grpc-message": text = "" } = headers;
     if (code === "0") this.#status ??= "ok";
-    else if (code !== undefined) this.#status ??= new EtcdError(Number(code), decodeText(text));
-    else if (httpStatus !== 200) {
+    else if (code !== undefined) {
+      this.#status ??= new EtcdError(Number(code), decodeStatusMessage(text));
+    } else if (httpStatus !== 200) {
       const isTransient = httpStatus === 429 || httpStatus > 501;
       this.#fail(isTransient ? Code.unavailable : Code.unknown, `HTTP status ${httpStatus}`);
     }
@@ -154,9 +159,9 @@ export class ClientCall<Request, Response> {
   #connectionError(cause?: unknown): EtcdError {
     if (this.#status instanceof EtcdError) return this.#status;
     // If the stream never opened, the connection's error is the `cause` of the stream's error.
-    const root = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
-    const text = root instanceof Error ? root.message : "the connection was closed";
-    return this.#fail(Code.unavailable, text, root);
+    const rootCause = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
+    const text = rootCause instanceof Error ? rootCause.message : "the connection was closed";
+    return this.#fail(Code.unavailable, text, rootCause);
   }
 
   #fail(code: number, text: string, cause?: unknown): EtcdError {
@@ -169,7 +174,7 @@ export class ClientCall<Request, Response> {
 }
 
 /** Decodes a percent-encoded gRPC status message. If the encoding is invalid, returns the raw text. */
-function decodeText(text: string | string[]): string {
+function decodeStatusMessage(text: string | string[]): string {
   try {
     return decodeURIComponent(String(text));
   } catch {

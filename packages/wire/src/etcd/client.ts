@@ -44,7 +44,7 @@ export class EtcdClient {
    * down and finishes its calls.
    */
   readonly #sessions = new Set<ClientHttp2Session>();
-  #current: ClientHttp2Session | null = null;
+  #currentSession: ClientHttp2Session | null = null;
 
   /** `endpoint` is a URL, or `host:port`, which uses TLS if `options.tls` is given. */
   constructor(endpoint: string, options: EtcdClientOptions = {}) {
@@ -80,7 +80,12 @@ export class EtcdClient {
     const method = METHODS[name] as Method<RequestOf<Name>, ResponseOf<Name>, MethodKind>;
     const metadata = { ...(this.token === null ? {} : { token: this.token }), ...options.metadata };
     const { responseMaxBytes = RESPONSE_MAX_BYTES } = this.#options;
-    return new ClientCall(this.#session(), method, { ...options, metadata }, responseMaxBytes);
+    return new ClientCall(
+      this.#getOrOpenSession(),
+      method,
+      { ...options, metadata },
+      responseMaxBytes,
+    );
   }
 
   /** Logs in, and keeps the token for later calls. */
@@ -98,8 +103,8 @@ export class EtcdClient {
     this.close();
   }
 
-  #session(): ClientHttp2Session {
-    const current = this.#current;
+  #getOrOpenSession(): ClientHttp2Session {
+    const current = this.#currentSession;
     if (current !== null && !current.closed && !current.destroyed) return current;
     const settings = { initialWindowSize: WINDOW_BYTES };
     const session = connect(this.url, { ...this.#options.tls, settings, maxSessionMemory: 1024 });
@@ -110,7 +115,7 @@ export class EtcdClient {
     });
     session.once("close", () => this.#sessions.delete(session));
     this.#sessions.add(session);
-    this.#current = session;
+    this.#currentSession = session;
     return session;
   }
 }

@@ -103,14 +103,14 @@ export class FieldReader {
 
   /** The lower 32 bits of a varint, which may be padded to ten bytes. */
   int32(): number {
-    const first = this.#bytes[this.at] ?? 0;
-    if (first >= 0x80 || this.at >= this.end) return this.#longVarint();
+    const firstByte = this.#bytes[this.at] ?? 0;
+    if (firstByte >= 0x80 || this.at >= this.end) return this.#readMultiByteVarint();
     this.at += 1;
     this.#highBits = 0;
-    return first;
+    return firstByte;
   }
 
-  #longVarint(): number {
+  #readMultiByteVarint(): number {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 64; shift += 7) {

@@ -15,7 +15,7 @@ export type WatchId = number | bigint;
  * Ids need all 64 bits, so they decode to a {@link HexId} or a {@link WatchId}. `leaseId` and
  * `memberId` are separate types because JSON shows lease ids as signed and member ids as unsigned.
  */
-export type ScalarType = keyof Scalars;
+export type ScalarType = keyof DecodedScalars;
 
 /** An enum field decodes to a number, which is not necessarily one of `values`. */
 export interface EnumType {
@@ -34,10 +34,10 @@ type DeclaredType = ValueType | (() => Message<unknown>) | { readonly repeated: 
  * A field's number, its type, and its JSON name. The JSON name defaults to the field's key in snake
  * case.
  */
-type Declaration = readonly [id: number, type: DeclaredType, jsonName?: string];
+type FieldDeclaration = readonly [id: number, type: DeclaredType, jsonName?: string];
 
 /** What each scalar decodes to. */
-interface Scalars {
+interface DecodedScalars {
   bytes: Uint8Array;
   string: string;
   bool: boolean;
@@ -48,18 +48,18 @@ interface Scalars {
   watchId: WatchId;
 }
 
-type ItemOf<Type> = Type extends ScalarType
-  ? Scalars[Type]
+type DecodedValue<Type> = Type extends ScalarType
+  ? DecodedScalars[Type]
   : Type extends Message<infer T>
     ? T
     : number;
 
 /** A nested message is null if it is absent. Every other field has a zero value. */
-type FieldOf<Type> = Type extends { readonly repeated: infer Item }
-  ? readonly ItemOf<Item>[]
+type DecodedField<Type> = Type extends { readonly repeated: infer Item }
+  ? readonly DecodedValue<Item>[]
   : Type extends Message<infer T> | (() => Message<infer T>)
     ? T | null
-    : ItemOf<Type>;
+    : DecodedValue<Type>;
 
 /** The type of a decoded message. */
 export type Decoded<M> = M extends Message<infer T> ? T : never;
@@ -68,11 +68,11 @@ export type Decoded<M> = M extends Message<infer T> ? T : never;
  * Defines a protobuf message, and derives its TypeScript type from `fields`. `oneOf` lists the
  * fields that form a protobuf `oneof`.
  */
-export function messageOf<const Fields extends Readonly<Record<string, Declaration>>>(
+export function messageOf<const Fields extends Readonly<Record<string, FieldDeclaration>>>(
   name: string,
   fields: Fields,
   oneOf: readonly (keyof Fields & string)[] = [],
-): Message<{ readonly [Key in keyof Fields]: FieldOf<Fields[Key][1]> }> {
+): Message<{ readonly [Key in keyof Fields]: DecodedField<Fields[Key][1]> }> {
   return new Message(name, fields, oneOf);
 }
 
@@ -95,7 +95,7 @@ export const GRPC_PREFIX_BYTES = 5;
 
 const BLANK_PREFIX = new Uint8Array(GRPC_PREFIX_BYTES);
 const NO_ITEMS: readonly never[] = Object.freeze([]);
-const ZERO: Readonly<Record<ScalarType, unknown>> = {
+const SCALAR_ZERO_VALUES: Readonly<Record<ScalarType, unknown>> = {
   bytes: Buffer.alloc(0),
   string: "",
   bool: false,
@@ -116,7 +116,7 @@ protobuf.util.recursionLimit = DEPTH_MAX;
  * Overrides the methods that protobufjs's generated encoders call, so that they accept a HexId or
  * WatchId as it is. This avoids converting each message before encoding it.
  */
-class Writer extends protobuf.BufferWriter {
+class IdAwareWriter extends protobuf.BufferWriter {
   override uint64(id: string): protobuf.Writer {
     const low = Number.parseInt(id.slice(-8), 16);
     const high = id.length > 8 ? Number.parseInt(id.slice(0, -8), 16) : 0;
@@ -130,22 +130,22 @@ class Writer extends protobuf.BufferWriter {
   }
 }
 
-const root = new protobuf.Root();
+const typeRegistry = new protobuf.Root();
 
 /** A protobuf message. A decoded one has every field, and its bytes are views of the input. */
 export class Message<T> {
   readonly name: string;
-  readonly #declarations: Readonly<Record<string, Declaration>>;
+  readonly #declarations: Readonly<Record<string, FieldDeclaration>>;
   readonly #oneOf: readonly string[];
   #fields: readonly Field[] | null = null;
   #fieldsById: (Field | undefined)[] | null = null;
   #zero: T | null = null;
-  #factory: ((zero: unknown) => unknown) | null = null;
-  #type: protobuf.Type | null = null;
+  #emptyMessageFactory: ((zero: unknown) => unknown) | null = null;
+  #compiledEncoder: protobuf.Type | null = null;
 
   constructor(
     name: string,
-    declarations: Readonly<Record<string, Declaration>>,
+    declarations: Readonly<Record<string, FieldDeclaration>>,
     oneOf: readonly string[],
   ) {
     this.name = name;
@@ -168,8 +168,9 @@ export class Message<T> {
 
   /** The message whose fields all have their zero value. */
   get zero(): T {
-    const zeros = (): unknown => Object.fromEntries(this.fields.map((f) => [f.name, zeroValue(f)]));
-    return (this.#zero ??= zeros() as T);
+    const buildZeroMessage = (): unknown =>
+      Object.fromEntries(this.fields.map((f) => [f.name, zeroValue(f)]));
+    return (this.#zero ??= buildZeroMessage() as T);
   }
 
   /** @throws Error if `bytes` are malformed. */
@@ -179,9 +180,9 @@ export class Message<T> {
 
   /** Encodes `message` as a gRPC frame: the prefix, followed by the protobuf bytes. */
   frame(message: Init<T>): Buffer {
-    const writer = new Writer();
+    const writer = new IdAwareWriter();
     writer.raw(BLANK_PREFIX);
-    const frame = this.#compiled()
+    const frame = this.#getOrCompileEncoder()
       .encode(message as object, writer)
       .finish() as Buffer;
     frame.writeUInt32BE(frame.length - GRPC_PREFIX_BYTES, 1);
@@ -192,11 +193,11 @@ export class Message<T> {
    * Creates an empty message with generated code, because copying {@link zero} would take longer
    * than decoding a small message.
    */
-  #create(): unknown {
-    this.#factory ??= protobuf.util.codegen(["z"])(
+  #createEmptyMessage(): unknown {
+    this.#emptyMessageFactory ??= protobuf.util.codegen(["z"])(
       `return {${this.fields.map(({ name }) => `${name}:z.${name}`).join(",")}}`,
     )() as unknown as (zero: unknown) => unknown;
-    return this.#factory(this.zero);
+    return this.#emptyMessageFactory(this.zero);
   }
 
   /**
@@ -205,7 +206,7 @@ export class Message<T> {
    */
   #read(reader: FieldReader, mergeTarget: unknown, depth: number): unknown {
     if (depth > DEPTH_MAX) throw new Error("the message is nested too deeply");
-    const message = (mergeTarget ?? this.#create()) as Record<string, unknown>;
+    const message = (mergeTarget ?? this.#createEmptyMessage()) as Record<string, unknown>;
     let lastOneOfField: Field | null = null;
     while (reader.at < reader.end) {
       const field = reader.field(this);
@@ -254,17 +255,17 @@ export class Message<T> {
    * Compiles the encoder as proto3, so that it omits zero values as etcd does. Go clients rely on
    * that when they test a field for nil.
    */
-  #compiled(): protobuf.Type {
-    if (this.#type !== null) return this.#type;
+  #getOrCompileEncoder(): protobuf.Type {
+    if (this.#compiledEncoder !== null) return this.#compiledEncoder;
     const fields = this.fields.map(({ name, id, type, isRepeated }) => [
       name,
       { id, type: protobufTypeOf(type), ...(isRepeated && { rule: "repeated" }) },
     ]);
     const descriptor = { edition: "proto3", fields: Object.fromEntries(fields) as never };
-    this.#type = protobuf.Type.fromJSON(this.name, descriptor);
-    root.add(this.#type);
-    for (const { type } of this.fields) if (type instanceof Message) type.#compiled();
-    return this.#type;
+    this.#compiledEncoder = protobuf.Type.fromJSON(this.name, descriptor);
+    typeRegistry.add(this.#compiledEncoder);
+    for (const { type } of this.fields) if (type instanceof Message) type.#getOrCompileEncoder();
+    return this.#compiledEncoder;
   }
 }
 
@@ -290,7 +291,7 @@ function readScalar(reader: FieldReader, type: ScalarType): unknown {
 
 function resolveField(
   name: string,
-  [id, declared, explicitJsonName]: Declaration,
+  [id, declared, explicitJsonName]: FieldDeclaration,
   isInOneOf: boolean,
 ): Field {
   const jsonName =
@@ -305,7 +306,7 @@ function resolveField(
 
 function zeroValue({ type, isRepeated }: Field): unknown {
   if (isRepeated) return NO_ITEMS;
-  if (typeof type === "string") return ZERO[type];
+  if (typeof type === "string") return SCALAR_ZERO_VALUES[type];
   return type instanceof Message ? null : 0;
 }
 

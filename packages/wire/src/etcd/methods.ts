@@ -36,7 +36,10 @@ function methodFactory<Kind extends MethodKind>(kind: Kind) {
 }
 
 /** Gives each method of the service `name` its gRPC path. */
-function service<const Table extends Record<string, object>>(name: string, methods: Table): Table {
+function withServicePaths<const Table extends Record<string, object>>(
+  name: string,
+  methods: Table,
+): Table {
   const entries = Object.entries(methods);
   return Object.fromEntries(
     entries.map(([key, method]) => [key, { ...method, path: `/${name}/${key}` }]),
@@ -48,7 +51,7 @@ const serverStream = methodFactory("serverStream");
 const bidirectional = methodFactory("bidirectional");
 
 export const METHODS = {
-  ...service("etcdserverpb.KV", {
+  ...withServicePaths("etcdserverpb.KV", {
     Range: unary(kv.RangeRequest, kv.RangeResponse, "kv/range"),
     RangeStream: serverStream(kv.RangeRequest, kv.RangeStreamResponse),
     Put: unary(kv.PutRequest, kv.PutResponse, "kv/put"),
@@ -56,10 +59,10 @@ export const METHODS = {
     Txn: unary(kv.TxnRequest, kv.TxnResponse, "kv/txn"),
     Compact: unary(kv.CompactionRequest, HeaderResponse, "kv/compaction"),
   }),
-  ...service("etcdserverpb.Watch", {
+  ...withServicePaths("etcdserverpb.Watch", {
     Watch: bidirectional(watch.WatchRequest, watch.WatchResponse, "watch"),
   }),
-  ...service("etcdserverpb.Lease", {
+  ...withServicePaths("etcdserverpb.Lease", {
     LeaseGrant: unary(lease.LeaseGrantRequest, lease.LeaseGrantResponse, "lease/grant"),
     LeaseRevoke: unary(lease.LeaseRef, HeaderResponse, "lease/revoke", "kv/lease/revoke"),
     LeaseKeepAlive: bidirectional(lease.LeaseRef, lease.LeaseKeepAliveResponse, "lease/keepalive"),
@@ -71,11 +74,11 @@ export const METHODS = {
     ),
     LeaseLeases: unary(Empty, lease.LeaseLeasesResponse, "lease/leases", "kv/lease/leases"),
   }),
-  ...service("v3lockpb.Lock", {
+  ...withServicePaths("v3lockpb.Lock", {
     Lock: unary(concurrency.LockRequest, concurrency.LockResponse, "lock/lock"),
     Unlock: unary(concurrency.UnlockRequest, HeaderResponse, "lock/unlock"),
   }),
-  ...service("v3electionpb.Election", {
+  ...withServicePaths("v3electionpb.Election", {
     Campaign: unary(concurrency.CampaignRequest, concurrency.CampaignResponse, "election/campaign"),
     Proclaim: unary(concurrency.ProclaimRequest, HeaderResponse, "election/proclaim"),
     Leader: unary(concurrency.LeaderRequest, concurrency.LeaderResponse, "election/leader"),
@@ -86,7 +89,7 @@ export const METHODS = {
     ),
     Resign: unary(concurrency.ResignRequest, HeaderResponse, "election/resign"),
   }),
-  ...service("etcdserverpb.Cluster", {
+  ...withServicePaths("etcdserverpb.Cluster", {
     MemberAdd: unary(cluster.MemberAddRequest, cluster.MemberAddResponse, "cluster/member/add"),
     MemberRemove: unary(cluster.MemberRef, cluster.MembersResponse, "cluster/member/remove"),
     MemberUpdate: unary(
@@ -97,7 +100,7 @@ export const METHODS = {
     MemberList: unary(cluster.MemberListRequest, cluster.MembersResponse, "cluster/member/list"),
     MemberPromote: unary(cluster.MemberRef, cluster.MembersResponse, "cluster/member/promote"),
   }),
-  ...service("etcdserverpb.Maintenance", {
+  ...withServicePaths("etcdserverpb.Maintenance", {
     Alarm: unary(maintenance.AlarmRequest, maintenance.AlarmResponse, "maintenance/alarm"),
     Status: unary(Empty, maintenance.StatusResponse, "maintenance/status"),
     Defragment: unary(Empty, HeaderResponse, "maintenance/defragment"),
@@ -115,7 +118,7 @@ export const METHODS = {
       "maintenance/downgrade",
     ),
   }),
-  ...service("etcdserverpb.Auth", {
+  ...withServicePaths("etcdserverpb.Auth", {
     AuthEnable: unary(Empty, HeaderResponse, "auth/enable"),
     AuthDisable: unary(Empty, HeaderResponse, "auth/disable"),
     AuthStatus: unary(Empty, auth.AuthStatusResponse, "auth/status"),

@@ -8,7 +8,7 @@ interface SyncOptions {
   readonly ignore?: readonly string[];
 }
 
-interface MakeOptions {
+interface MakeFolderOptions {
   /** Default: only the owner has access. */
   readonly mode?: number;
   readonly onCreated?: (folder: string) => void;
@@ -51,7 +51,7 @@ export async function syncFolderAsync(
  * Node's own recursive mkdir is not used, because it loops forever inside a folder such as /proc,
  * where nothing can be created.
  */
-export function makeFolder(path: string, options: MakeOptions = {}): string | null {
+export function makeFolder(path: string, options: MakeFolderOptions = {}): string | null {
   try {
     return makeIfMissing(path, options) ? path : null;
   } catch (error) {
@@ -66,18 +66,18 @@ export function makeFolder(path: string, options: MakeOptions = {}): string | nu
 /** Like {@link makeFolder}, and syncs the parent of each folder that was missing. */
 export function makeDurableFolder(
   path: string,
-  options: MakeOptions & SyncOptions = {},
+  options: MakeFolderOptions & SyncOptions = {},
 ): string | null {
   const topmostMissing = makeFolder(path, options);
   if (topmostMissing === null) return null;
-  for (let at = path; ; at = dirname(at)) {
-    syncFolder(dirname(at), options);
-    if (at === topmostMissing) return topmostMissing;
+  for (let folder = path; ; folder = dirname(folder)) {
+    syncFolder(dirname(folder), options);
+    if (folder === topmostMissing) return topmostMissing;
   }
 }
 
 /** Returns false if the folder already existed. */
-function makeIfMissing(path: string, { mode = 0o700, onCreated }: MakeOptions): boolean {
+function makeIfMissing(path: string, { mode = 0o700, onCreated }: MakeFolderOptions): boolean {
   try {
     fs.mkdirSync(path, { mode });
     onCreated?.(path);

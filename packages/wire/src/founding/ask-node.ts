@@ -55,9 +55,11 @@ export async function askNode<Q extends NodeRequest>(
   address: string,
   request: Q,
 ): Promise<NodeReply<ReplyTo<Q["type"]>> | ConnectionError> {
-  const { replies } = CLIENT_REQUESTS[request.type];
-  const failure = (kind: "closed" | "timeout" | "protocol", message: string): ConnectionError =>
-    new ConnectionError(kind, address, { message, accepted: true });
+  const { replies: expectedReplyTypes } = CLIENT_REQUESTS[request.type];
+  const connectionError = (
+    kind: "closed" | "timeout" | "protocol",
+    message: string,
+  ): ConnectionError => new ConnectionError(kind, address, { message, accepted: true });
   const outcome = deferred<ClientReply | ConnectionError>();
   const dialing = dialer.dial({
     address,
@@ -65,11 +67,13 @@ export async function askNode<Q extends NodeRequest>(
     connectTimeoutMs: timeoutMs,
     handlers: {
       onMessage: (message) => {
-        const isReply = message.type === "ErrorReply" || Object.hasOwn(replies, message.type);
+        const isReply =
+          message.type === "ErrorReply" || Object.hasOwn(expectedReplyTypes, message.type);
         if (isReply && isClientReply(message)) outcome.resolve(message);
       },
       onBatchEnd: () => undefined,
-      onClose: (error) => outcome.resolve(error ?? failure("closed", "closed before the reply")),
+      onClose: (error) =>
+        outcome.resolve(error ?? connectionError("closed", "closed before the reply")),
     },
   });
   const connection = await dialing.connected.catch((error: unknown) => {
@@ -84,7 +88,7 @@ export async function askNode<Q extends NodeRequest>(
     return new OlderNodeError("protocol", address, { message });
   }
   const timer = stack.after(timeoutMs, () =>
-    outcome.resolve(failure("timeout", `no reply within ${timeoutMs} ms`)),
+    outcome.resolve(connectionError("timeout", `no reply within ${timeoutMs} ms`)),
   );
   connection.send(request);
   connection.flush();

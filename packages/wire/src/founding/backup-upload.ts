@@ -7,7 +7,7 @@ import type { NodeCaller } from "./ask-node.ts";
 import { askNode } from "./ask-node.ts";
 import { InitError } from "./init-error.ts";
 import type { InitFailure } from "./init-plan.ts";
-import { describeFailure, pauseBeforeRetry } from "./init-steps.ts";
+import { describeFailureOrThrow, pauseBeforeRetry } from "./init-steps.ts";
 
 /**
  * The upload's chunk size: large enough to amortize opening a new connection per chunk, and small
@@ -64,14 +64,14 @@ export interface UploadOptions {
  * @throws InitError if a node cannot use the backup, or the nodes derive different states.
  */
 export async function uploadToAll(
-  founders: readonly MemberAddress[],
+  initialMembers: readonly MemberAddress[],
   options: UploadOptions,
 ): Promise<string | InitFailure> {
   let hasFailed = false;
   const onReply = (progress: UploadProgress): boolean => options.onReply(progress) && !hasFailed;
   const settled = await Promise.allSettled(
-    founders.map((founder) =>
-      uploadTo(founder, { ...options, onReply }).catch((error: unknown) => {
+    initialMembers.map((member) =>
+      uploadTo(member, { ...options, onReply }).catch((error: unknown) => {
         hasFailed = true;
         throw error;
       }),
@@ -106,10 +106,10 @@ async function uploadTo(
   for (let offset = 0, bytes = NO_BYTES; ;) {
     const request = { type: "Upload", requestId: 1, ballot, offset, bytes } as const;
     const answer = await askNode(bytes.length > 0 ? chunkCaller : caller, address, request);
-    if (answer instanceof ConnectionError) return describeFailure(address, answer);
+    if (answer instanceof ConnectionError) return describeFailureOrThrow(address, answer);
     const { reply } = answer;
     if (reply.type === "ErrorReply") {
-      if (reply.code !== "invalid") return describeFailure(address, reply);
+      if (reply.code !== "invalid") return describeFailureOrThrow(address, reply);
       const what = `${node} cannot restore this backup, so no cluster was created`;
       throw new InitError({ code: "unusable", what, why: [reply.message] });
     }

@@ -7,11 +7,11 @@ import { nextStep, waitingStatus } from "./init-plan.ts";
 import type { NodeAddresses } from "./init-steps.ts";
 import {
   withRequestTimeout,
-  checkAuthentication,
+  checkAuthCommitted,
   timeoutFailure,
   pauseBeforeRetry,
-  sendStep,
-  surveyAll,
+  sendInitStep,
+  queryAllStatuses,
 } from "./init-steps.ts";
 
 export interface InitOptions extends Omit<NodeCaller, "timeoutMs">, NodeAddresses {
@@ -43,22 +43,22 @@ export interface InitResult {
 export async function initCluster(options: InitOptions): Promise<InitResult> {
   const { stack, timeoutMs } = options;
   const deadlineMs = stack.nowMs() + timeoutMs;
-  const caller = withRequestTimeout(options);
+  const nodeCaller = withRequestTimeout(options);
   let hasBegunCreation = false;
   for (;;) {
-    const survey = await surveyAll(caller, options);
+    const survey = await queryAllStatuses(nodeCaller, options);
     const step = nextStep(survey);
     if (step.kind === "fail") throw new InitError(step);
     let failure: InitFailure | null;
     if (step.kind === "done") {
-      failure = await checkAuthentication(caller, step.leader);
+      failure = await checkAuthCommitted(nodeCaller, step.leader);
       const waiting = survey.nodes.flatMap((node) => waitingStatus(node)?.name ?? []);
       if (failure === null) return { isNew: hasBegunCreation, leader: step.leader.status, waiting };
     } else if (step.kind === "found") {
-      failure = await sendStep(caller, survey, "reserve", step.reservation);
+      failure = await sendInitStep(nodeCaller, survey, "reserve", step.reservation);
       // Failures of the "create" step are ignored. It only needs to succeed on one node: the others
       // then see the new cluster's id on that node, and create their own data directories.
-      if (failure === null) await sendStep(caller, survey, "create", step.reservation);
+      if (failure === null) await sendInitStep(nodeCaller, survey, "create", step.reservation);
       hasBegunCreation = true;
     } else {
       failure = step;
@@ -66,6 +66,6 @@ export async function initCluster(options: InitOptions): Promise<InitResult> {
     if (stack.nowMs() >= deadlineMs + (options.extraMs?.() ?? 0)) {
       throw new InitError(timeoutFailure(failure, hasBegunCreation));
     }
-    await pauseBeforeRetry(caller);
+    await pauseBeforeRetry(nodeCaller);
   }
 }

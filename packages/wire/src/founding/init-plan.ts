@@ -59,10 +59,13 @@ export type InitStep =
  */
 export function nextStep(survey: Survey): InitStep {
   const { nodes } = survey;
-  const restoring = nodes.flatMap(describeRestore);
-  if (restoring.length > 0 && nodes.every((node) => waitingStatus(node)?.reason === "init")) {
+  const restoreDescriptions = nodes.flatMap(describeRestore);
+  if (
+    restoreDescriptions.length > 0 &&
+    nodes.every((node) => waitingStatus(node)?.reason === "init")
+  ) {
     const what = "a restore has begun on these nodes, so no empty cluster was created";
-    return { kind: "fail", code: "restoring", what, why: restoring };
+    return { kind: "fail", code: "restoring", what, why: restoreDescriptions };
   }
   const step = findFounders(survey);
   return step.kind === "ready" ? { kind: "found", reservation: reservationFor(step.nodes) } : step;
@@ -145,9 +148,11 @@ export function toFounders(nodes: readonly SurveyedNode[]): Founder[] {
 export function reservationFor(nodes: readonly SurveyedNode[], restore?: RestorePlan): Reservation {
   const plan = { founders: toFounders(nodes), ...(restore === undefined ? {} : { restore }) };
   const ballots = nodes.map((node) => {
-    const current = waitingStatus(node)?.reservation ?? null;
-    if (current === null) return 1;
-    return originOf(current) === originOf(plan) ? current.ballot : current.ballot + 1;
+    const acceptedReservation = waitingStatus(node)?.reservation ?? null;
+    if (acceptedReservation === null) return 1;
+    return originOf(acceptedReservation) === originOf(plan)
+      ? acceptedReservation.ballot
+      : acceptedReservation.ballot + 1;
   });
   return { ballot: Math.max(...ballots), ...plan };
 }
@@ -166,12 +171,12 @@ function stepForExistingCluster(
     const why = ["a founder needs auto-join and an empty data directory"];
     return { kind: "wait", code: "refused", what, why };
   }
-  const blank = nodes.filter((node) => waitingStatus(node) !== null);
+  const nodesWithoutData = nodes.filter((node) => waitingStatus(node) !== null);
   return {
     kind: "wait",
     code: "noLeader",
     what: `the cluster already exists (its data is on ${names}), but has no leader`,
-    why: [...blank.map(describeWaiting), ...unreachable.values()],
+    why: [...nodesWithoutData.map(describeWaiting), ...unreachable.values()],
   };
 }
 
@@ -193,11 +198,11 @@ function describeConfigMismatch(node: SurveyedNode, members: readonly MemberAddr
   const listed = members.find(({ address }) => address === node.address);
   if (listed === undefined) return [];
   if (listed.id !== name) return [`${node.address} is ${name}, but is listed as ${listed.id}`];
-  const [own, expected] = [formatList(initialCluster), formatList(members)];
+  const [own, expected] = [formatInitialCluster(initialCluster), formatInitialCluster(members)];
   return own === expected ? [] : [`${name} has initial-cluster ${own}, not ${expected}`];
 }
 
-function formatList(members: readonly MemberAddress[]): string {
+function formatInitialCluster(members: readonly MemberAddress[]): string {
   return members.map(({ id, address }) => `${id}=${address}`).join(",");
 }
 

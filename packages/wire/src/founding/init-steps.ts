@@ -61,7 +61,7 @@ export function timeoutFailure(
  * authentication from its start, but can add users only once it has committed the entry that
  * enables authentication. Returns a failure until then.
  */
-export async function checkAuthentication(
+export async function checkAuthCommitted(
   caller: NodeCaller,
   { address, status }: SurveyedNode,
 ): Promise<InitFailure | null> {
@@ -72,7 +72,7 @@ export async function checkAuthentication(
   const why =
     "isAuthEnabled" in reply
       ? "authentication is committed only once every member has connected to the leader"
-      : describeFailure(address, reply);
+      : describeFailureOrThrow(address, reply);
   return { code: "noLeader", what: "the cluster exists, but is not ready yet", why: [why] };
 }
 
@@ -80,7 +80,10 @@ export async function checkAuthentication(
  * Gets the status of the endpoints, and then of the initial members and leaders that the endpoints
  * report.
  */
-export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Promise<Survey> {
+export async function queryAllStatuses(
+  caller: NodeCaller,
+  options: NodeAddresses,
+): Promise<Survey> {
   const nodes: SurveyedNode[] = [];
   const unreachable = new Map<string, string>();
   const queried = new Set<string>();
@@ -92,7 +95,7 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
     );
     for (const [address, answer] of answers) {
       if ("status" in answer) nodes.push(answer);
-      else unreachable.set(address, describeFailure(address, noLeaderAsDenied(answer)));
+      else unreachable.set(address, describeFailureOrThrow(address, noLeaderAsDenied(answer)));
     }
   };
   await query([...options.endpoints, ...(options.members ?? []).map(({ address }) => address)]);
@@ -116,7 +119,7 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
  * cluster". With `reserve`, a node promises to create the cluster only with these members. With
  * `create`, it does so. Returns null if all accept.
  */
-export async function sendStep(
+export async function sendInitStep(
   caller: NodeCaller,
   { members }: Pick<Survey, "members">,
   step: FoundRequest["step"],
@@ -129,7 +132,7 @@ export async function sendStep(
       const reply = answer instanceof ConnectionError ? answer : answer.reply;
       return "type" in reply && reply.type === "FoundReply"
         ? []
-        : [describeFailure(address, reply)];
+        : [describeFailureOrThrow(address, reply)];
     }),
   );
   const why = failures.flat();
@@ -150,7 +153,10 @@ function noLeaderAsDenied(failure: ErrorReply | ConnectionError): ErrorReply | C
  * Formats a node's failure as one line.
  * @throws InitError if the node does not accept the caller, which no retry can change.
  */
-export function describeFailure(address: string, failure: ErrorReply | ConnectionError): string {
+export function describeFailureOrThrow(
+  address: string,
+  failure: ErrorReply | ConnectionError,
+): string {
   const text =
     failure instanceof ConnectionError ? failure.message : `${address}: ${failure.message}`;
   const isDenied =

@@ -9,11 +9,11 @@ import type { InitFailure, Survey } from "./init-plan.ts";
 import { waitingStatus } from "./init-plan.ts";
 import {
   withRequestTimeout,
-  checkAuthentication,
+  checkAuthCommitted,
   timeoutFailure,
   pauseBeforeRetry,
-  sendStep,
-  surveyAll,
+  sendInitStep,
+  queryAllStatuses,
 } from "./init-steps.ts";
 import { originOf } from "./planned-origin.ts";
 import { firstRevision, nextRestoreStep } from "./restore-plan.ts";
@@ -59,7 +59,7 @@ export function restoreCluster(options: RestoreOptions): Promise<RestoreResult> 
 
 class Restore {
   readonly #options: RestoreOptions;
-  readonly #caller: NodeCaller;
+  readonly #nodeCaller: NodeCaller;
   /**
    * Each node's high-water mark of bytes received and written, so that a restarted upload does not
    * count as progress.
@@ -70,13 +70,13 @@ class Restore {
    * Whether this call has reserved the blank nodes for the new cluster, which is the step before
    * the upload.
    */
-  #hasReserved = false;
+  #hasReservedNodes = false;
   #createdCluster: (NonNullable<RestoreResult["first"]> & { readonly origin: OriginId }) | null =
     null;
 
   constructor(options: RestoreOptions) {
     this.#options = options;
-    this.#caller = withRequestTimeout(options);
+    this.#nodeCaller = withRequestTimeout(options);
   }
 
   async run(): Promise<RestoreResult> {
@@ -90,8 +90,8 @@ class Restore {
     this.#extendDeadline();
     for (;;) {
       signal?.throwIfAborted();
-      const survey = await surveyAll(this.#caller, { ...this.#options, members });
-      const step = nextRestoreStep(survey, { ...goal, hasReserved: this.#hasReserved });
+      const survey = await queryAllStatuses(this.#nodeCaller, { ...this.#options, members });
+      const step = nextRestoreStep(survey, { ...goal, hasReservedNodes: this.#hasReservedNodes });
       if (step.kind === "fail") throw new InitError(step);
       // A `found` step creates the cluster. Remember its initial members, because the endpoint that
       // reported them may go down before the cluster is ready.
@@ -107,7 +107,7 @@ class Restore {
       if (stack.nowMs() >= this.#deadlineMs) {
         throw new InitError(timeoutFailure(failure, this.#createdCluster !== null));
       }
-      await pauseBeforeRetry(this.#caller);
+      await pauseBeforeRetry(this.#nodeCaller);
     }
   }
 
@@ -119,11 +119,11 @@ class Restore {
   async #createCluster(survey: Survey, reservation: Reservation): Promise<InitFailure | null> {
     const { backup, stack, signal } = this.#options;
     const { ballot, restore } = reservation;
-    const caller = this.#caller;
+    const caller = this.#nodeCaller;
     const beganMs = stack.nowMs();
-    const refusal = await sendStep(caller, survey, "reserve", reservation);
+    const refusal = await sendInitStep(caller, survey, "reserve", reservation);
     if (refusal !== null || restore === undefined) return refusal;
-    this.#hasReserved = true;
+    this.#hasReservedNodes = true;
     const onReply = (progress: UploadProgress): boolean => this.#noteProgress(progress);
     const stateHash = await uploadToAll(restore.addresses, { caller, backup, ballot, onReply });
     signal?.throwIfAborted();
@@ -131,7 +131,7 @@ class Restore {
     // Failures are ignored, because it is enough that one node creates its data directory. That
     // node then reports the new cluster's unique id, its `origin`. The other nodes see the id, and
     // create their directories too.
-    await sendStep(caller, survey, "create", reservation);
+    await sendInitStep(caller, survey, "create", reservation);
     // Nodes report no progress while they load the restored state. Allow as much extra time as
     // preparing it took, since loading is quicker.
     if (this.#createdCluster === null) this.#extendDeadline(stack.nowMs() - beganMs);
@@ -159,9 +159,9 @@ class Restore {
   async #checkServing(leader: SurveyedNode): Promise<InitFailure | null> {
     // The restored state counts as committed from the start, so only a later commit shows that
     // there is a quorum.
-    const firstIndex = Math.max(1, this.#options.backup.header.index);
-    if (leader.status.commitIndex > firstIndex) {
-      return await checkAuthentication(this.#caller, leader);
+    const restoredIndex = Math.max(1, this.#options.backup.header.index);
+    if (leader.status.commitIndex > restoredIndex) {
+      return await checkAuthCommitted(this.#nodeCaller, leader);
     }
     return { code: "noLeader", what: "the cluster exists, but is not ready yet", why: [] };
   }
@@ -170,7 +170,7 @@ class Restore {
     const { origin = "" } = hello;
     const created = this.#createdCluster?.origin === origin ? this.#createdCluster : null;
     return {
-      isNew: this.#hasReserved,
+      isNew: this.#hasReservedNodes,
       leader: status,
       waiting: nodes.flatMap((node) => waitingStatus(node)?.name ?? []),
       origin,

@@ -30,7 +30,7 @@ export interface RestoreGoal {
   /** Whether the new cluster's initial members must match each node's `initial-cluster` setting. */
   readonly mustMatchConfig: boolean;
   /** Whether this restore attempt has already reserved every node as a member of the new cluster. */
-  readonly hasReserved: boolean;
+  readonly hasReservedNodes: boolean;
 }
 
 /**
@@ -54,8 +54,10 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   );
   if (nodesWithData.length > 0) {
     const names = [...new Set(nodesWithData.map(({ status }) => status.nodeId))].join(", ");
-    const runsBackupLineage = survey.nodes.every(({ hello }) => hello.origin === header.origin);
-    if (isNewest === true && runsBackupLineage) {
+    const isBackupFromThisCluster = survey.nodes.every(
+      ({ hello }) => hello.origin === header.origin,
+    );
+    if (isNewest === true && isBackupFromThisCluster) {
       const what = "the cluster already runs the archive's newest lineage, so nothing was changed";
       return { kind: "fail", code: "hasHistory", what, why: [`that lineage is on ${names}`] };
     }
@@ -85,7 +87,7 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   const nodesTakenOver = step.nodes.filter(
     (node) => (currentReservation(node)?.restore?.backupId ?? id) !== id,
   );
-  if (goal.hasReserved && nodesTakenOver.length > 0) {
+  if (goal.hasReservedNodes && nodesTakenOver.length > 0) {
     const what = "a restore of another backup has taken over, so this one was not restored";
     return { kind: "fail", code: "restoring", what, why: nodesTakenOver.flatMap(describeRestore) };
   }
@@ -102,11 +104,13 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
   });
   // A restore under another cluster id creates an independent clone, which must not supersede the
   // original cluster.
-  const isSuccessor = nodes.every(({ status }) => status.clusterId === header.clusterId);
+  const supersedesOriginalCluster = nodes.every(
+    ({ status }) => status.clusterId === header.clusterId,
+  );
   // `unrecordedSinceMs` is the time after which changes to users and permissions may be missing
   // from the backup. Send it only if every founder supports it (0.2 does not), because all must
   // derive the same initial state.
-  const allAcceptUnrecorded = nodes.every(
+  const allSupportUnrecordedSince = nodes.every(
     (node) => waitingStatus(node)?.acceptsUnrecorded === true,
   );
   const unrecordedSinceMs = header.accessKnownUntilMs ?? header.timeMs;
@@ -118,9 +122,11 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
     backupId: id,
     sizeBytes,
     revision: resumableRevisions.length === 0 ? goal.revision : Math.max(...resumableRevisions),
-    replaces: isSuccessor ? [...supersededOriginIds].slice(0, REPLACES_MAX) : [],
+    replaces: supersedesOriginalCluster ? [...supersededOriginIds].slice(0, REPLACES_MAX) : [],
     addresses: nodes.map(({ address, status }) => ({ id: status.nodeId, address })),
-    ...(isSuccessor && allAcceptUnrecorded && header.users > 0 ? { unrecordedSinceMs } : {}),
+    ...(supersedesOriginalCluster && allSupportUnrecordedSince && header.users > 0
+      ? { unrecordedSinceMs }
+      : {}),
   });
 }
 

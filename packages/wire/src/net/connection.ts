@@ -20,7 +20,7 @@ export type { ConnectionHandlers };
  * While reading is paused, Pings get no reply, so an unsolicited Pong is sent at this interval.
  * Clients give up on a node after 2 s of silence.
  */
-const UNSOLICITED_PONG_MS = 500;
+const UNSOLICITED_PONG_INTERVAL_MS = 500;
 
 /**
  * Signals that the sender has paused reading. Pings are numbered from 1, so nonce 0 cannot be
@@ -86,7 +86,7 @@ export class Connection {
   #isPausedByQueue = false;
   /** Runs while the owner has paused reading. */
   #pongTimer: StackTimer | null = null;
-  #dropping = { sending: false, receiving: false };
+  #injectedLoss = { sending: false, receiving: false };
   /** Nonce of the latest Ping left unanswered because fault injection dropped the Ping or its Pong. */
   #unansweredNonce: number | null = null;
   /** Bodies received before `start`. */
@@ -121,7 +121,7 @@ export class Connection {
         : new KeepAlive(settings.keepAlive, settings.stack, {
             ping: () => this.#ping(),
             isBlocked: () => socket.isFull || this.backlogBytes > 0,
-            onOverdue: () => this.#onOverdue(settings.keepAlive?.silenceMs ?? 0),
+            onOverdue: () => this.#onKeepAliveOverdue(settings.keepAlive?.silenceMs ?? 0),
           });
   }
 
@@ -152,7 +152,7 @@ export class Connection {
 
   /** Whether admission control has paused reading. */
   get hasWaitingFrames(): boolean {
-    return this.#socket.admitted?.isWaiting === true;
+    return this.#socket.admissionReader?.isWaiting === true;
   }
 
   get isPaused(): boolean {
@@ -192,7 +192,9 @@ export class Connection {
   /** Like {@link send}, for a small message that may overtake earlier ones. */
   sendUrgent(message: WireMessage): void {
     if (this.#pacer === null) this.send(message);
-    else if (this.isOpen && !this.#dropping.sending) this.#pacer.writeUrgent(encodeFrame(message));
+    else if (this.isOpen && !this.#injectedLoss.sending) {
+      this.#pacer.writeUrgent(encodeFrame(message));
+    }
   }
 
   /** Drops the messages that are wholly or partly in the backlog. */
@@ -208,7 +210,7 @@ export class Connection {
    */
   sendShared(message: WireMessage): number {
     if (!this.isOpen) return 0;
-    this.#boundBacklog();
+    this.#enforceBacklogLimit();
     const frameBytes = encodeFrameParts(message, this.#sendPart, this.remoteHello.requestLevel);
     this.#pauseIfOverLimit();
     return frameBytes;
@@ -218,17 +220,17 @@ export class Connection {
    * Like {@link send}, for a frame from `encodeFrame`. The frame must not be modified afterwards.
    */
   sendFrame(frame: Uint8Array): void {
-    this.#boundBacklog();
+    this.#enforceBacklogLimit();
     this.#sendPart(frame, 0, frame.length);
     this.#pauseIfOverLimit();
   }
 
   readonly #sendPart = (bytes: Uint8Array, start: number, end: number): void => {
-    if (this.#dropping.sending) return;
+    if (this.#injectedLoss.sending) return;
     (this.#pacer ?? this.#socket).write(bytes, start, end);
   };
 
-  #boundBacklog(): void {
+  #enforceBacklogLimit(): void {
     if (
       (this.#pacer?.bytesBehindCurrentFrame ?? 0) <=
       BACKLOG_MAX_FACTOR * this.#settings.readPauseBytes
@@ -241,10 +243,10 @@ export class Connection {
   }
 
   #pauseIfOverLimit(): void {
-    if (this.#isPausedByQueue || !this.#isOverLimit()) return;
+    if (this.#isPausedByQueue || !this.#isSendQueueOverLimit()) return;
     // Flush first: a drain event follows only if the operating system refuses data.
     this.#socket.flush();
-    if (!this.#isOverLimit()) return;
+    if (!this.#isSendQueueOverLimit()) return;
     this.#isPausedByQueue = true;
     this.#applyPause();
   }
@@ -303,7 +305,7 @@ export class Connection {
    */
   lose(directions: { readonly sending: boolean; readonly receiving: boolean }): void {
     const wasDropping = this.#isDropping();
-    this.#dropping = { ...directions };
+    this.#injectedLoss = { ...directions };
     if (directions.sending) this.discardBacklog();
     if (!wasDropping || this.#isDropping()) return;
     // Send the dropped Pong now, as TCP would retransmit it. The other side sends no further Ping
@@ -363,7 +365,7 @@ export class Connection {
     this.#handlers = handlers;
     if (handlers.admission !== undefined) {
       const isOpen = (): boolean => this.isOpen;
-      this.#socket.admitted = new AdmittedFrames(
+      this.#socket.admissionReader = new AdmittedFrames(
         handlers.admission,
         { isOpen, onBody: (body) => this.#receive(body) },
         { isOpen, onBody: (body) => this.#dispatch(decodeBody(body), body.length, handlers) },
@@ -383,15 +385,15 @@ export class Connection {
       return;
     }
     const message = decodeBody(body);
-    const { admitted } = this.#socket;
+    const { admissionReader } = this.#socket;
     if (message.type !== "Fragment") this.#dispatch(message, body.length, handlers);
-    else if (admitted === null) this.#reassemble(message, handlers);
-    else admitted.pushFragment(message.isFirst, message.data);
+    else if (admissionReader === null) this.#reassemble(message, handlers);
+    else admissionReader.pushFragment(message.isFirst, message.data);
   }
 
   #reassemble({ isFirst, roundTripMs, data }: Fragment, handlers: ConnectionHandlers): void {
     if (isFirst) this.#fragmentDecoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
-    this.#recordProgress(roundTripMs);
+    this.#recordBulkProgress(roundTripMs);
     this.#fragmentDecoder.push(data, (body) => {
       if (this.isOpen) this.#dispatch(decodeBody(body), body.length, handlers);
     });
@@ -399,7 +401,7 @@ export class Connection {
 
   #dispatch(message: WireMessage, bodyBytes: number, handlers: ConnectionHandlers): void {
     if (message.type === "Ping" && this.#isDropping()) this.#unansweredNonce = message.nonce;
-    if (this.#dropping.receiving) return;
+    if (this.#injectedLoss.receiving) return;
     switch (message.type) {
       case "Ping":
         this.#sendControl(
@@ -438,22 +440,22 @@ export class Connection {
     }
     const hadBacklog = this.backlogBytes > 0;
     if (this.#pacer?.onPong(pong) !== true || !hadBacklog) return;
-    this.#recordProgress(this.#pacer.roundTripMs);
+    this.#recordBulkProgress(this.#pacer.roundTripMs);
     this.#keepAlive?.drained();
     this.#notifyIfDrained();
   }
 
-  #recordProgress(roundTripMs: number): void {
-    if (this.#dropping.receiving) return;
+  #recordBulkProgress(roundTripMs: number): void {
+    if (this.#injectedLoss.receiving) return;
     this.#bulkProgress = { atMs: this.#settings.stack.nowMs(), roundTripMs };
   }
 
   #sendControl(message: Ping | Pong): void {
-    if (!this.#dropping.sending) this.#socket.writeControl(encodeFrame(message));
+    if (!this.#injectedLoss.sending) this.#socket.writeControl(encodeFrame(message));
   }
 
   #isDropping(): boolean {
-    return this.#dropping.sending || this.#dropping.receiving;
+    return this.#injectedLoss.sending || this.#injectedLoss.receiving;
   }
 
   #rejectViolation(message: string): void {
@@ -461,29 +463,29 @@ export class Connection {
   }
 
   #sendUnsolicitedPongs(): void {
-    this.#pongTimer ??= this.#settings.stack.after(UNSOLICITED_PONG_MS, () => {
+    this.#pongTimer ??= this.#settings.stack.after(UNSOLICITED_PONG_INTERVAL_MS, () => {
       this.#pongTimer = null;
       if (!this.#socket.isFull) this.#sendControl(UNSOLICITED_PONG);
       this.#sendUnsolicitedPongs();
     });
   }
 
-  #isOverLimit(): boolean {
+  #isSendQueueOverLimit(): boolean {
     return this.#socket.queuedBytes > this.#settings.readPauseBytes;
   }
 
   /** Any received bytes reset the keep-alive: a large frame takes long on a slow link. */
   #onBatchEnd(): void {
-    if (!this.#dropping.receiving) this.#keepAlive?.dataReceived();
+    if (!this.#injectedLoss.receiving) this.#keepAlive?.dataReceived();
     // Without fragments, a partial frame is the only evidence of progress.
-    if (this.#pacer === null && this.#socket.isWithinFrame) this.#recordProgress(0);
+    if (this.#pacer === null && this.#socket.isWithinFrame) this.#recordBulkProgress(0);
     if (this.hasWaitingFrames) this.#socket.pause();
     this.#handlers?.onBatchEnd();
   }
 
   #onDrain(): void {
     this.#keepAlive?.drained();
-    if (this.#isPausedByQueue && !this.#isOverLimit()) {
+    if (this.#isPausedByQueue && !this.#isSendQueueOverLimit()) {
       this.#isPausedByQueue = false;
       this.#applyPause();
     }
@@ -494,7 +496,7 @@ export class Connection {
     if (this.isOpen && !this.#socket.isFull && this.backlogBytes === 0) this.#handlers?.onDrain?.();
   }
 
-  #onOverdue(silenceMs: number): void {
+  #onKeepAliveOverdue(silenceMs: number): void {
     const { silentMs, writeBlockedMs } = this.#keepAlive ?? { silentMs: 0, writeBlockedMs: 0 };
     // Silence means nothing while this side has paused reading.
     if (!this.isPaused && silentMs >= Math.max(silenceMs, this.#toleratedSilenceMs)) {

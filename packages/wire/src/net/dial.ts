@@ -14,7 +14,11 @@ import { HostNameDial } from "./host-name-dial.ts";
 import type { ByteStream, NetworkStack, SecureDial } from "./network-stack.ts";
 import { dialWithFallback, checkPlaintextFallback } from "./tls/plaintext-fallback.ts";
 import { systemStack } from "./system-stack.ts";
-import { checkNode, refusedHelloError, serverCertificateError } from "./tls/tls-refusals.ts";
+import {
+  checkNodeCertificate,
+  refusedHelloError,
+  serverCertificateError,
+} from "./tls/tls-refusals.ts";
 import type { RemoteCertificate, TlsSetup } from "./tls/tls-setup.ts";
 
 export interface DialOptions {
@@ -98,13 +102,13 @@ export function dial(options: DialOptions): Dialing {
 
 function dialAt(address: Address, options: DialOptions, onAccepted?: () => void): Dialing {
   const { security } = options;
-  if (security === undefined) return attemptAt(address, options, null, onAccepted);
+  if (security === undefined) return dialOnce(address, options, null, onAccepted);
   return dialWithFallback(options.address, security, (isSecure) =>
-    attemptAt(address, options, isSecure ? security : null, onAccepted),
+    dialOnce(address, options, isSecure ? security : null, onAccepted),
   );
 }
 
-function attemptAt(
+function dialOnce(
   address: Address,
   options: DialOptions,
   tls: TlsSetup | null,
@@ -123,7 +127,7 @@ function attemptAt(
           material: tls.material(),
           address: options.address,
           hostName: parseAddress(options.address)?.host ?? address.host,
-          verify: (certificate) => checkServer(certificate, options, null),
+          verify: (certificate) => checkServerCertificate(certificate, options, null),
           onFailed: (error) => reject(error),
         };
   const socket = stack.connect(address, options.tls, secure);
@@ -156,17 +160,21 @@ function attemptAt(
 
 type HandshakeOptions = DialOptions & { readonly stack: NetworkStack; readonly isSecure: boolean };
 
-interface Outcome {
+interface HandshakeCallbacks {
   resolve(connection: Connection): void;
   reject(error: ConnectionError): void;
 }
 
-function handshake(socket: ByteStream, options: HandshakeOptions, outcome: Outcome): FramedSocket {
+function handshake(
+  socket: ByteStream,
+  options: HandshakeOptions,
+  callbacks: HandshakeCallbacks,
+): FramedSocket {
   const { address, connectTimeoutMs, stack } = options;
   const timer = afterTurns(stack, connectTimeoutMs, () => {
     const accepted = !socket.connecting;
-    const missing = accepted ? "connected, but no hello" : "no connection";
-    const message = `${missing} within ${connectTimeoutMs} ms`;
+    const problem = accepted ? "connected, but no hello" : "no connection";
+    const message = `${problem} within ${connectTimeoutMs} ms`;
     framed.destroy(new ConnectionError("timeout", address, { message, accepted }));
   });
   const framed = new FramedSocket(socket, {
@@ -181,7 +189,7 @@ function handshake(socket: ByteStream, options: HandshakeOptions, outcome: Outco
           return;
         }
         timer.cancel();
-        outcome.resolve(startSoon(framed, remoteHello, options));
+        callbacks.resolve(createConnectionAndStartSoon(framed, remoteHello, options));
       },
       onViolation: (error) => framed.destroy(error),
       onBatchEnd: () => undefined,
@@ -189,7 +197,7 @@ function handshake(socket: ByteStream, options: HandshakeOptions, outcome: Outco
       onClose: (error) => {
         timer.cancel();
         const message = "the connection closed before the hello";
-        outcome.reject(error ?? new ConnectionError("closed", address, { message }));
+        callbacks.reject(error ?? new ConnectionError("closed", address, { message }));
       },
     },
   });
@@ -202,7 +210,7 @@ function handshake(socket: ByteStream, options: HandshakeOptions, outcome: Outco
  * Creates the connection, but starts it asynchronously, so that no handler runs before the caller
  * has received the connection.
  */
-function startSoon(
+function createConnectionAndStartSoon(
   framed: FramedSocket,
   remoteHello: Hello,
   options: HandshakeOptions,
@@ -231,7 +239,9 @@ function readHello(
   }
   const message = checkHelloReply(reply, hello);
   if (message !== null) return new ConnectionError("protocol", address, { message });
-  if (options.isSecure) return checkServer(socket.remoteCertificate, options, reply) ?? reply;
+  if (options.isSecure) {
+    return checkServerCertificate(socket.remoteCertificate, options, reply) ?? reply;
+  }
   const reason =
     security === undefined ? null : checkPlaintextFallback(security, reply.capabilities);
   return reason === null ? reply : new ConnectionError("closed", address, { message: reason });
@@ -242,14 +252,14 @@ function readHello(
  * against the server's hello. The first check accepts any node of the cluster. If the wrong node
  * was reached, it can thus still reply, and the error can name it.
  */
-function checkServer(
+function checkServerCertificate(
   certificate: RemoteCertificate | undefined,
   { address, hello, security }: DialOptions,
   reply: Hello | null,
 ): ConnectionError | null {
   const rejection =
-    checkNode(certificate, security?.clusterId ?? hello.clusterId, null) ??
-    (reply === null ? null : checkNode(certificate, reply.clusterId ?? "", reply.from));
+    checkNodeCertificate(certificate, security?.clusterId ?? hello.clusterId, null) ??
+    (reply === null ? null : checkNodeCertificate(certificate, reply.clusterId ?? "", reply.from));
   return rejection === null ? null : serverCertificateError(address, rejection);
 }
 

@@ -77,15 +77,17 @@ export class FairQueue<Job extends object> {
    */
   shed(preferredOwner: object | string): Job | undefined {
     let owner: unknown = preferredOwner;
-    let largest = this.#jobsByOwner.get(preferredOwner) ?? new Set<Job>();
+    let busiestOwnerJobs = this.#jobsByOwner.get(preferredOwner) ?? new Set<Job>();
     for (const [other, jobs] of this.#jobsByOwner) {
-      if (jobs !== null && jobs.size > largest.size) [owner, largest] = [other, jobs];
+      if (jobs !== null && jobs.size > busiestOwnerJobs.size) {
+        [owner, busiestOwnerJobs] = [other, jobs];
+      }
     }
-    const job = [...largest].pop();
+    const job = [...busiestOwnerJobs].pop();
     if (job === undefined) return undefined;
     this.#size -= 1;
-    largest.delete(job);
-    if (largest.size === 0) this.#jobsByOwner.delete(owner);
+    busiestOwnerJobs.delete(job);
+    if (busiestOwnerJobs.size === 0) this.#jobsByOwner.delete(owner);
     return job;
   }
 }

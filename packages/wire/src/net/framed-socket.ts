@@ -21,7 +21,7 @@ const CHUNK_BYTES: number = 256 * 1024;
  * A connection is in lockstep when reads and writes strictly alternate. After this many writes in
  * lockstep, frames are flushed at once instead of batched.
  */
-const LOCKSTEP_FRAMES = 32;
+const LOCKSTEP_THRESHOLD_FRAMES = 32;
 
 /**
  * A batch of this many frames is flushed before the event loop turn ends. Otherwise, on one busy
@@ -32,10 +32,10 @@ const BATCH_FRAMES_MAX = 64;
 /**
  * Each pending socket write costs hundreds of bytes of overhead, however small it is. Once this
  * many are pending, further frames are coalesced until those writes complete or the frames reach
- * {@link COALESCED_BYTES}.
+ * {@link COALESCED_FLUSH_BYTES}.
  */
-const WAITING_WRITES_MAX = 16;
-const COALESCED_BYTES: number = 8 * 1024;
+const PENDING_WRITES_MAX = 16;
+const COALESCED_FLUSH_BYTES: number = 8 * 1024;
 
 /** How long a half-closed socket waits for the other side to close. */
 const LINGER_MS = 1000;
@@ -66,18 +66,18 @@ export class FramedSocket {
    * processed. If set, it receives all input from the next read on, and `handlers.onBody` is not
    * called.
    */
-  admitted: AdmittedFrames | null = null;
+  admissionReader: AdmittedFrames | null = null;
   readonly #socket: ByteStream;
   readonly #stack: NetworkStack;
   readonly #decoder: FrameDecoder = new FrameDecoder(HELLO_BODY_MAX_BYTES);
   readonly #outgoing: OutgoingFrames = new OutgoingFrames();
   readonly #queueMaxBytes: number;
-  readonly #poll: BusyPoll | null;
-  readonly #flushLater = (): void => this.flush();
+  readonly #busyPoll: BusyPoll | null;
+  readonly #onFlushTimer = (): void => this.flush();
   #flushTimer: StackTimer | null = null;
   #lingerTimer: StackTimer | null = null;
   /** The reason for closing, once known. Null: this side chose to close. */
-  #error: ConnectionError | null | undefined;
+  #closeReason: ConnectionError | null | undefined;
   #state: "open" | "ending" | "closed" = "open";
   #isFull = false;
   /** Whether data has arrived since the last write. */
@@ -86,11 +86,11 @@ export class FramedSocket {
   #lockstepFrames = 0;
   #batchedFrames = 0;
   /** Writes that were made while the socket had unsent bytes. */
-  #waitingWrites = 0;
+  #pendingWrites = 0;
   #isCoalescing = false;
   readonly #endCoalescing = (): void => {
     this.#isCoalescing = false;
-    this.#waitingWrites = 0;
+    this.#pendingWrites = 0;
     this.flush();
   };
 
@@ -105,16 +105,16 @@ export class FramedSocket {
   ) {
     this.#socket = socket;
     this.#stack = options.stack;
-    this.#poll = options.stack.wakesSlowly === true ? new BusyPoll(options.stack) : null;
+    this.#busyPoll = options.stack.wakesSlowly === true ? new BusyPoll(options.stack) : null;
     this.address = options.address;
     this.#queueMaxBytes = options.queueMaxBytes;
     this.handlers = options.handlers;
     socket.setNoDelay(true);
     socket.on("data", (chunk) => this.#receive(chunk));
-    socket.on("drain", () => this.#drained());
-    socket.on("end", () => this.#remoteEnded());
+    socket.on("drain", () => this.#onDrain());
+    socket.on("end", () => this.#onRemoteEnd());
     socket.on("error", (error) => this.#beginClosing(connectionErrorFrom(error, this.address)));
-    socket.on("close", () => this.#closed());
+    socket.on("close", () => this.#onClose());
   }
 
   get stream(): Pick<ByteStream, "encrypted" | "remoteCertificate" | "once"> {
@@ -136,7 +136,7 @@ export class FramedSocket {
    * Whether the socket applies backpressure; if so, `onDrain` will follow. If this is false after a
    * {@link flush}, do not wait for `onDrain`, because any bytes that are still queued are sent
    * without a further call. They can be up to 72 KiB: the socket's own buffer plus
-   * {@link COALESCED_BYTES}.
+   * {@link COALESCED_FLUSH_BYTES}.
    */
   get isFull(): boolean {
     return this.#isFull;
@@ -147,9 +147,9 @@ export class FramedSocket {
     return this.#decoder.isWithinBody;
   }
 
-  /** Bytes of input that {@link admitted} has not delivered yet. */
+  /** Bytes of input that {@link admissionReader} has not delivered yet. */
   get inboundBytes(): number {
-    return (this.admitted?.heldBytes ?? 0) + (this.#socket.readableLength ?? 0);
+    return (this.admissionReader?.heldBytes ?? 0) + (this.#socket.readableLength ?? 0);
   }
 
   /** Limits the size of a body, starting with the next frame. */
@@ -163,14 +163,14 @@ export class FramedSocket {
    */
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
-    this.#add(bytes, start, end);
+    this.#enqueue(bytes, start, end);
     const isLockstep = this.#hasReadSinceWrite && this.#batchedFrames === 0;
     this.#lockstepFrames = isLockstep ? this.#lockstepFrames + 1 : 0;
     this.#hasReadSinceWrite = false;
     this.#batchedFrames += 1;
-    if (this.#lockstepFrames > LOCKSTEP_FRAMES) {
+    if (this.#lockstepFrames > LOCKSTEP_THRESHOLD_FRAMES) {
       this.flush();
-      this.#poll?.startPolling();
+      this.#busyPoll?.startPolling();
     } else if (this.#batchedFrames >= BATCH_FRAMES_MAX) {
       this.flush();
     }
@@ -180,27 +180,27 @@ export class FramedSocket {
   /** Like {@link write}, for a Ping or Pong, which must not disturb the detection of lockstep. */
   writeControl(frame: Uint8Array): void {
     if (this.#state !== "open") return;
-    this.#add(frame, 0, frame.length);
+    this.#enqueue(frame, 0, frame.length);
     this.#afterEnqueue();
   }
 
-  #add(bytes: Uint8Array, start: number, end: number): void {
+  #enqueue(bytes: Uint8Array, start: number, end: number): void {
     if (this.#isFull || this.#isCoalescing) this.#outgoing.addLongLived(bytes, start, end);
     else this.#outgoing.add(bytes, start, end);
   }
 
   #afterEnqueue(): void {
-    if (this.#overflows()) {
+    if (this.#isOverLimitAfterFlush()) {
       const message = `the other side reads too slowly: ${this.queuedBytes} bytes are queued for it`;
       this.destroy(new ConnectionError("overflow", this.address, { message }));
       return;
     }
     if (!this.#isFull && this.#outgoing.sizeBytes > 0) {
-      this.#flushTimer ??= this.#stack.soon(this.#flushLater);
+      this.#flushTimer ??= this.#stack.soon(this.#onFlushTimer);
     }
   }
 
-  #overflows(): boolean {
+  #isOverLimitAfterFlush(): boolean {
     if (this.queuedBytes <= this.#queueMaxBytes) return false;
     // Bytes that the operating system accepts right away do not count against the limit.
     this.flush();
@@ -213,7 +213,7 @@ export class FramedSocket {
     this.#flushTimer = null;
     this.#batchedFrames = 0;
     if (this.#state !== "open") return;
-    if (this.#isCoalescing && this.#outgoing.sizeBytes < COALESCED_BYTES) return;
+    if (this.#isCoalescing && this.#outgoing.sizeBytes < COALESCED_FLUSH_BYTES) return;
     while (!this.#isFull && this.#outgoing.sizeBytes > 0) this.#writeChunk(CHUNK_BYTES);
   }
 
@@ -225,7 +225,7 @@ export class FramedSocket {
   #writeChunk(maxBytes: number): void {
     const chunks = this.#outgoing.take(maxBytes);
     const hasUnsentData = this.#socket.writableLength > 0;
-    if (!hasUnsentData) this.#waitingWrites = 0;
+    if (!hasUnsentData) this.#pendingWrites = 0;
     if (chunks.length > 1) this.#socket.cork();
     for (const chunk of chunks) {
       const canWriteMore = hasUnsentData
@@ -242,8 +242,8 @@ export class FramedSocket {
    * `ownedFrame` copies a chunk that may be such a view.
    */
   #writeAfterUnsent(chunk: Uint8Array): unknown {
-    this.#waitingWrites += 1;
-    const startsCoalescing = !this.#isCoalescing && this.#waitingWrites >= WAITING_WRITES_MAX;
+    this.#pendingWrites += 1;
+    const startsCoalescing = !this.#isCoalescing && this.#pendingWrites >= PENDING_WRITES_MAX;
     if (startsCoalescing) this.#isCoalescing = true;
     return this.#socket.write(
       ownedFrame(chunk),
@@ -274,7 +274,7 @@ export class FramedSocket {
     this.#beginClosing(error);
     this.#socket.end();
     this.#socket.resume();
-    this.#linger();
+    this.#startLingerTimer();
   }
 
   /** Closes immediately and discards the queue. */
@@ -287,11 +287,11 @@ export class FramedSocket {
 
   #beginClosing(error: ConnectionError | null): void {
     if (error?.kind === "protocol") this.#stack.onViolation?.(error);
-    if (this.#error === undefined) this.#error = error;
+    if (this.#closeReason === undefined) this.#closeReason = error;
     this.#state = "ending";
   }
 
-  #linger(): void {
+  #startLingerTimer(): void {
     this.#lingerTimer ??= this.#stack.after(LINGER_MS, () => this.#socket.destroy());
   }
 
@@ -302,25 +302,25 @@ export class FramedSocket {
     });
   }
 
-  /** Continues with the input at which {@link admitted} has stopped. */
+  /** Continues with the input at which {@link admissionReader} has stopped. */
   resumeFrames(): void {
-    this.#deliver(() => this.admitted?.resume());
+    this.#deliver(() => this.admissionReader?.resume());
   }
 
   #receive(chunk: Uint8Array): void {
     this.#hasReadSinceWrite = true;
-    if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.#poll?.dataReceived();
-    this.#deliver(() => this.#split(chunk));
+    if (this.#lockstepFrames > LOCKSTEP_THRESHOLD_FRAMES) this.#busyPoll?.dataReceived();
+    this.#deliver(() => this.#splitIntoFrames(chunk));
   }
 
-  #split(chunk: Uint8Array): void {
-    const { admitted } = this;
-    if (admitted === null) this.#decoder.push(chunk, (body) => this.#deliverBody(body));
+  #splitIntoFrames(chunk: Uint8Array): void {
+    const { admissionReader } = this;
+    if (admissionReader === null) this.#decoder.push(chunk, (body) => this.#deliverBody(body));
     // The connection's first frame is the hello, and its handler may just have set `this.admitted`.
     // If the same read ended in a partial frame, move those bytes from the decoder to that new
     // reader.
-    this.admitted?.push(this.#decoder.takeUnfinished());
-    admitted?.push(chunk);
+    this.admissionReader?.push(this.#decoder.takeUnfinished());
+    admissionReader?.push(chunk);
   }
 
   #deliverBody(body: Uint8Array): void {
@@ -341,25 +341,25 @@ export class FramedSocket {
     this.handlers.onBatchEnd();
   }
 
-  #drained(): void {
+  #onDrain(): void {
     this.#isFull = false;
     if (this.#state !== "open") return;
     this.flush();
     this.handlers.onDrain();
   }
 
-  #remoteEnded(): void {
+  #onRemoteEnd(): void {
     const message = "the other side closed the connection";
     this.#beginClosing(new ConnectionError("closed", this.address, { message }));
     this.#outgoing.clear();
-    this.#linger();
+    this.#startLingerTimer();
   }
 
-  #closed(): void {
+  #onClose(): void {
     this.#state = "closed";
     this.#outgoing.clear();
     this.#flushTimer?.cancel();
     this.#lingerTimer?.cancel();
-    this.handlers.onClose(this.#error ?? null);
+    this.handlers.onClose(this.#closeReason ?? null);
   }
 }

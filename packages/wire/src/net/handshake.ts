@@ -37,7 +37,7 @@ export class Handshake {
   constructor(socket: ByteStream, options: HandshakeOptions) {
     this.#options = options;
     this.#timer = options.stack.after(options.helloTimeoutMs - options.elapsedMs, () =>
-      this.#timedOut(),
+      this.#onTimeout(),
     );
     this.#socket = new FramedSocket(socket, {
       address: remoteAddressOf(socket),
@@ -45,19 +45,19 @@ export class Handshake {
       stack: options.stack,
       handlers: {
         onBody: (body) => this.#receive(body),
-        onViolation: (error) => this.#refuse(HELLO_EXPECTED, error),
+        onViolation: (error) => this.#sendRefusalAndClose(HELLO_EXPECTED, error),
         onBatchEnd: () => undefined,
         onDrain: () => undefined,
-        onClose: (error) => this.#closed(error),
+        onClose: (error) => this.#onClosed(error),
       },
     });
   }
 
   /** Replies with `refusal`, then closes. */
-  refuse(refusal: HelloRefused): void {
+  refuseHello(refusal: HelloRefused): void {
     const message = `${refusal.message} (${refusal.code})`;
     const error = new ConnectionError("helloRefused", this.#socket.address, { message, refusal });
-    this.#refuse(refusal, error);
+    this.#sendRefusalAndClose(refusal, error);
   }
 
   /** Closes immediately. */
@@ -70,7 +70,7 @@ export class Handshake {
     if (message.type !== "Hello" || this.#state !== "waiting") {
       const text = `its first message was ${message.type}, not a hello`;
       const error = new ConnectionError("protocol", this.#socket.address, { message: text });
-      this.#refuse(HELLO_EXPECTED, error);
+      this.#sendRefusalAndClose(HELLO_EXPECTED, error);
       return;
     }
     const reply =
@@ -81,7 +81,7 @@ export class Handshake {
       this.#state = "validating";
       reply.then(
         (resolved) => this.#reply(message, resolved),
-        (error: unknown) => this.#failed(error),
+        (error: unknown) => this.#onValidationError(error),
       );
     } else {
       this.#reply(message, reply);
@@ -91,7 +91,7 @@ export class Handshake {
   #reply(hello: Hello, reply: Hello | HelloRefused): void {
     if (this.#state === "over") return;
     if (reply.type === "HelloRefused") {
-      this.refuse(reply);
+      this.refuseHello(reply);
       return;
     }
     this.#state = "over";
@@ -101,23 +101,23 @@ export class Handshake {
     this.#options.onAccepted(this.#socket, hello);
   }
 
-  #failed(cause: unknown): void {
+  #onValidationError(cause: unknown): void {
     const message = "its hello could not be validated";
     this.#socket.destroy(new ConnectionError("closed", this.#socket.address, { message, cause }));
   }
 
-  #refuse(refusal: HelloRefused, error: ConnectionError): void {
+  #sendRefusalAndClose(refusal: HelloRefused, error: ConnectionError): void {
     this.#state = "over";
     this.#socket.write(encodeFrame(refusal));
     this.#socket.end(error);
   }
 
-  #timedOut(): void {
+  #onTimeout(): void {
     const message = `connected, but no hello within ${this.#options.helloTimeoutMs} ms`;
     this.#socket.destroy(new ConnectionError("timeout", this.#socket.address, { message }));
   }
 
-  #closed(error: ConnectionError | null): void {
+  #onClosed(error: ConnectionError | null): void {
     this.#timer.cancel();
     this.#state = "over";
     if (error !== null) this.#options.onRejected(error);

@@ -8,7 +8,7 @@ import type { NetworkStack, StackTimer } from "./network-stack.ts";
  * If an address has not accepted the connection within this time, the next address is tried in
  * parallel (RFC 8305 §5).
  */
-const STAGGER_MS = 250;
+const NEXT_ATTEMPT_DELAY_MS = 250;
 
 /** If several addresses fail, the kind that comes first here is reported. */
 const KINDS_BY_RELEVANCE: readonly ConnectionErrorKind[] = [
@@ -51,7 +51,7 @@ export class HostNameDial {
   readonly #outcome = deferred<Connection>();
   readonly #attempts = new Map<string, Attempt>();
   readonly #failures: Failure[] = [];
-  #untried: string[] = [];
+  #remainingIps: string[] = [];
   #cancelLookup: (() => void) | null;
   #nextAttemptTimer: StackTimer | null = null;
   #wasAccepted = false;
@@ -61,7 +61,7 @@ export class HostNameDial {
     // A caller that cancels need not handle the rejection.
     this.connected.catch(() => undefined);
     this.#cancelLookup = options.resolver.resolve(options.host, (resolution) =>
-      this.#resolved(resolution),
+      this.#onResolved(resolution),
     );
   }
 
@@ -80,12 +80,12 @@ export class HostNameDial {
   cancel(): void {
     this.#cancelLookup?.();
     this.#cancelLookup = null;
-    this.#cancelAttempts(null);
+    this.#cancelAttemptsExcept(null);
     const message = "the connection attempt was canceled";
     this.#outcome.reject(new ConnectionError("closed", this.#options.address, { message }));
   }
 
-  #resolved(resolution: Resolution): void {
+  #onResolved(resolution: Resolution): void {
     this.#cancelLookup = null;
     if (resolution instanceof Error) {
       const detail = "code" in resolution ? String(resolution.code) : resolution.message;
@@ -93,13 +93,13 @@ export class HostNameDial {
       this.#outcome.reject(new ConnectionError("unresolved", this.#options.address, details));
       return;
     }
-    this.#untried = [...resolution];
+    this.#remainingIps = [...resolution];
     this.#tryNext();
   }
 
   #tryNext(): void {
     this.#nextAttemptTimer?.cancel();
-    const ip = this.#untried.shift();
+    const ip = this.#remainingIps.shift();
     if (ip === undefined) {
       if (this.#attempts.size === 0) this.#outcome.reject(this.#combinedFailure());
       return;
@@ -108,10 +108,12 @@ export class HostNameDial {
       this.#wasAccepted = true;
       // Cancel the other attempts. A second attempt might reach the same node and send its hello
       // message. That node would then drop this connection in favour of the newer one.
-      this.#cancelAttempts(ip);
+      this.#cancelAttemptsExcept(ip);
     });
     this.#attempts.set(ip, attempt);
-    this.#nextAttemptTimer = this.#options.stack.after(STAGGER_MS, () => this.#tryNext());
+    this.#nextAttemptTimer = this.#options.stack.after(NEXT_ATTEMPT_DELAY_MS, () =>
+      this.#tryNext(),
+    );
     attempt.connected.then(
       (connection) => {
         if (this.#attempts.get(ip) === attempt) this.#succeeded(ip, connection);
@@ -129,7 +131,7 @@ export class HostNameDial {
 
   #succeeded(ip: string, connection: Connection): void {
     this.#attempts.delete(ip);
-    this.#cancelAttempts(null);
+    this.#cancelAttemptsExcept(null);
     this.#options.resolver.prefer(this.#options.host, ip);
     this.#outcome.resolve(connection);
   }
@@ -138,12 +140,12 @@ export class HostNameDial {
    * Cancels every attempt except the one to `keptIp`. The canceled addresses are tried again if
    * that attempt fails.
    */
-  #cancelAttempts(keptIp: string | null): void {
+  #cancelAttemptsExcept(keptIp: string | null): void {
     this.#nextAttemptTimer?.cancel();
     for (const [ip, attempt] of this.#attempts) {
       if (ip === keptIp) continue;
       this.#attempts.delete(ip);
-      this.#untried.push(ip);
+      this.#remainingIps.push(ip);
       attempt.cancel();
     }
   }

@@ -3,18 +3,18 @@ import { isIP } from "node:net";
 import type { StackTimer } from "./stack-timer.ts";
 
 /** A result is reused for this long: a client that waits for a node dials it many times a second. */
-const FRESH_MS = 500;
+const CACHE_TTL_MS = 500;
 
 /**
  * How long to wait for a lookup before falling back to the name's previous addresses, if it has
  * any.
  */
-const SLOW_MS = 200;
+const STALE_FALLBACK_AFTER_MS = 200;
 
 /** Long enough for the system's resolver to skip two dead name servers, at 5 s each. */
-const TIMEOUT_MS = 15_000;
+const LOOKUP_TIMEOUT_MS = 15_000;
 
-const NAMES_MAX = 256;
+const CACHED_NAMES_MAX = 256;
 
 /** The IP addresses of a name, in the order to try them, or the lookup's error. */
 export type Resolution = readonly string[] | Error;
@@ -35,7 +35,7 @@ interface CacheEntry {
   resolvedAtMs: number;
   isInFlight: boolean;
   /** The address that last reached the intended node. It is tried first. */
-  preferred: string | null;
+  preferredAddress: string | null;
   readonly waiters: Set<() => void>;
 }
 
@@ -60,10 +60,10 @@ export class HostResolver {
   resolve(
     host: string,
     done: (resolution: Resolution) => void,
-    timeoutMs: number = TIMEOUT_MS,
+    timeoutMs: number = LOOKUP_TIMEOUT_MS,
   ): () => void {
     const entry = this.#getOrCreateEntry(host);
-    const isFresh = this.#clock.nowMs() - entry.resolvedAtMs < FRESH_MS;
+    const isFresh = this.#clock.nowMs() - entry.resolvedAtMs < CACHE_TTL_MS;
     if (!isFresh && !entry.isInFlight) void this.#refresh(host, entry);
     const cancel = (): void => {
       timer.cancel();
@@ -73,7 +73,7 @@ export class HostResolver {
       cancel();
       done(toResolution(entry));
     };
-    const waitMs = entry.addresses.length > 0 ? SLOW_MS : timeoutMs;
+    const waitMs = entry.addresses.length > 0 ? STALE_FALLBACK_AFTER_MS : timeoutMs;
     const timer: StackTimer = this.#clock.after(isFresh ? 0 : waitMs, finish);
     entry.waiters.add(finish);
     return cancel;
@@ -81,7 +81,7 @@ export class HostResolver {
 
   /** Tries `address` first from now on, as long as the name resolves to it. */
   prefer(host: string, address: string): void {
-    this.#getOrCreateEntry(host).preferred = address;
+    this.#getOrCreateEntry(host).preferredAddress = address;
   }
 
   async #refresh(host: string, entry: CacheEntry): Promise<void> {
@@ -105,21 +105,21 @@ export class HostResolver {
       failure: null,
       resolvedAtMs: -Infinity,
       isInFlight: false,
-      preferred: null,
+      preferredAddress: null,
       waiters: new Set(),
     };
     this.#cache.delete(host);
     this.#cache.set(host, entry);
     const [oldest = host] = this.#cache.keys();
-    if (this.#cache.size > NAMES_MAX) this.#cache.delete(oldest);
+    if (this.#cache.size > CACHED_NAMES_MAX) this.#cache.delete(oldest);
     return entry;
   }
 }
 
-function toResolution({ addresses, failure, preferred }: CacheEntry): Resolution {
+function toResolution({ addresses, failure, preferredAddress }: CacheEntry): Resolution {
   if (addresses.length === 0) return failure ?? new Error("no reply from a name server in time");
-  if (preferred === null || !addresses.includes(preferred)) return addresses;
-  return [preferred, ...addresses.filter((address) => address !== preferred)];
+  if (preferredAddress === null || !addresses.includes(preferredAddress)) return addresses;
+  return [preferredAddress, ...addresses.filter((address) => address !== preferredAddress)];
 }
 
 /**
@@ -129,8 +129,10 @@ function toResolution({ addresses, failure, preferred }: CacheEntry): Resolution
 export function resolveHost(
   host: string,
   { resolver }: { readonly resolver?: HostResolver },
-  timeoutMs: number = TIMEOUT_MS,
+  timeoutMs: number = LOOKUP_TIMEOUT_MS,
 ): Promise<Resolution> {
   if (resolver === undefined || isIP(host) !== 0) return Promise.resolve([host]);
-  return new Promise((resolve) => resolver.resolve(host, resolve, Math.min(timeoutMs, TIMEOUT_MS)));
+  return new Promise((resolve) =>
+    resolver.resolve(host, resolve, Math.min(timeoutMs, LOOKUP_TIMEOUT_MS)),
+  );
 }

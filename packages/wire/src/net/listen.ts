@@ -22,10 +22,10 @@ import {
  * This many sockets beyond `connectionsMax` may be open at once, so that they can be sent a
  * refusal. Further ones are closed silently.
  */
-const REFUSED_MAX = 32;
+const REFUSED_SOCKETS_MAX = 32;
 
 /** Default for `ListenOptions.keepAlive`. Detects clients that vanish without closing. */
-const KEEP_ALIVE: KeepAliveOptions = { intervalMs: 5000, silenceMs: 20_000 };
+const DEFAULT_KEEP_ALIVE: KeepAliveOptions = { intervalMs: 5000, silenceMs: 20_000 };
 
 /** Backpressure: while more than this is queued for a client, its requests are not read. */
 const READ_PAUSE_BYTES: number = 1024 * 1024;
@@ -156,7 +156,7 @@ class ListeningPort implements Listener {
   readonly #sockets: Set<ByteStream> = new Set();
   readonly #handshakes: Set<Handshake> = new Set();
   /** Null without `security` or `clients`. */
-  readonly #unauthenticated: UnauthenticatedSockets | null;
+  readonly #unauthenticatedSockets: UnauthenticatedSockets | null;
   #refusedCount = 0;
   #peerCount = 0;
   #closing: Promise<void> | null = null;
@@ -168,11 +168,11 @@ class ListeningPort implements Listener {
     this.#stack = options.stack ?? systemStack;
     this.#settings = {
       stack: this.#stack,
-      keepAlive: options.keepAlive ?? KEEP_ALIVE,
+      keepAlive: options.keepAlive ?? DEFAULT_KEEP_ALIVE,
       readPauseBytes: READ_PAUSE_BYTES,
     };
     const { security, clients, helloTimeoutMs, connectionsMax } = options;
-    this.#unauthenticated =
+    this.#unauthenticatedSockets =
       security === undefined && clients === undefined
         ? null
         : new UnauthenticatedSockets({
@@ -181,7 +181,7 @@ class ListeningPort implements Listener {
             stack: this.#stack,
             isMemberHost: (ip) => security?.isMemberHost?.(ip) === true,
             isOutOfSockets: () =>
-              this.#sockets.size - this.#peerCount > connectionsMax + REFUSED_MAX,
+              this.#sockets.size - this.#peerCount > connectionsMax + REFUSED_SOCKETS_MAX,
             onRejected: (error) => this.#reportRejection(error),
           });
   }
@@ -239,15 +239,16 @@ class ListeningPort implements Listener {
     const { tls, security, helloTimeoutMs, connectionsMax } = this.#options;
     return this.#stack.createServer(
       {
-        // If `#unauthenticated` is in use, it limits the sockets by evicting some. A limit here
-        // would drop the newest socket instead, which may come from a cluster member.
-        socketsMax: this.#unauthenticated === null ? connectionsMax + REFUSED_MAX : Infinity,
+        // If `#unauthenticatedSockets` is in use, it limits the sockets by evicting some. A limit
+        // here would drop the newest socket instead, which may come from a cluster member.
+        socketsMax:
+          this.#unauthenticatedSockets === null ? connectionsMax + REFUSED_SOCKETS_MAX : Infinity,
         security,
         tls: tls === undefined ? undefined : { handshakeTimeout: helloTimeoutMs, ...tls },
       },
       {
         onSocket: (socket) => this.#track(socket),
-        onTlsOffered: (socket, start) => this.#unauthenticated?.queueTls(socket, start),
+        onTlsOffered: (socket, start) => this.#unauthenticatedSockets?.queueTls(socket, start),
         onStream: (stream, socket = stream) => this.#beginHandshake(stream, socket),
         onHandshakeFailed: (error, socket) =>
           this.#reportRejection(connectionErrorFrom(error, remoteAddressOf(socket))),
@@ -259,7 +260,7 @@ class ListeningPort implements Listener {
   #track(socket: ByteStream): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
-    this.#unauthenticated?.add(socket);
+    this.#unauthenticatedSockets?.add(socket);
   }
 
   #reportRejection(error: ConnectionError): void {
@@ -275,7 +276,7 @@ class ListeningPort implements Listener {
     }
     const handshake = new Handshake(stream, {
       helloTimeoutMs: this.#options.helloTimeoutMs,
-      elapsedMs: this.#unauthenticated?.awaitHello(socket) ?? 0,
+      elapsedMs: this.#unauthenticatedSockets?.awaitHello(socket) ?? 0,
       queueMaxBytes: this.#options.queueMaxBytes ?? QUEUE_MAX_BYTES,
       stack: this.#stack,
       hasTls: this.#options.security !== undefined,
@@ -291,17 +292,17 @@ class ListeningPort implements Listener {
       onRejected: (error) => this.#reportRejection(error),
       onAccepted: (framed, hello) => {
         this.#handshakes.delete(handshake);
-        const connection = this.#connect(stream, framed, hello);
-        this.#unauthenticated?.established(socket, () => this.#isAuthenticated(connection));
+        const connection = this.#startConnection(stream, framed, hello);
+        this.#unauthenticatedSockets?.established(socket, () => this.#isAuthenticated(connection));
       },
     });
     this.#handshakes.add(handshake);
     stream.once("close", () => this.#handshakes.delete(handshake));
-    if (this.#unauthenticated !== null) return;
+    if (this.#unauthenticatedSockets !== null) return;
     if (this.#sockets.size - this.#refusedCount > this.#options.connectionsMax) {
       this.#refusedCount += 1;
       stream.once("close", () => (this.#refusedCount -= 1));
-      handshake.refuse(TOO_MANY_CONNECTIONS);
+      handshake.refuseHello(TOO_MANY_CONNECTIONS);
     }
   }
 
@@ -321,7 +322,11 @@ class ListeningPort implements Listener {
   #checkClientLimit(stream: ByteStream, hello: Hello, address: string): HelloRefused | null {
     const { clients, connectionsMax } = this.#options;
     const identity = stream.remoteCertificate?.identity ?? null;
-    if (this.#unauthenticated === null || hello.role === "peer" || identity?.kind === "node") {
+    if (
+      this.#unauthenticatedSockets === null ||
+      hello.role === "peer" ||
+      identity?.kind === "node"
+    ) {
       return null;
     }
     if (clients === undefined) {
@@ -339,7 +344,7 @@ class ListeningPort implements Listener {
     return this.#options.security?.isAuthenticated?.(connection) ?? true;
   }
 
-  #connect(socket: ByteStream, framed: FramedSocket, hello: Hello): Connection {
+  #startConnection(socket: ByteStream, framed: FramedSocket, hello: Hello): Connection {
     const connection = new Connection(framed, hello, this.#settings);
     const peerIncrement = hello.role === "peer" ? 1 : 0;
     this.connections.add(connection);

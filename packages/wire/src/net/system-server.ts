@@ -8,13 +8,13 @@ import { TlsAcceptor, tlsModule } from "./tls/system-tls.ts";
 const BACKLOG = 511;
 
 /** The first byte of a TLS handshake. A plaintext connection's first byte is 0. */
-const TLS_HANDSHAKE = 0x16;
+const TLS_HANDSHAKE_FIRST_BYTE = 0x16;
 
 /**
  * The size of one TLS record. While a socket waits for its TLS handshake to start, reading pauses
  * once more than this is buffered.
  */
-const WAITING_MAX_BYTES: number = 16 * 1024;
+const PRE_HANDSHAKE_BUFFER_MAX_BYTES: number = 16 * 1024;
 
 /** A listening TCP port on the operating system's network stack. */
 export class SystemServer implements StreamServer {
@@ -28,7 +28,7 @@ export class SystemServer implements StreamServer {
       events.onHandshakeFailed(error, underlyingSocket(stream));
     if (security !== undefined) {
       const acceptor = new TlsAcceptor(security, onStream, onFailed);
-      this.#server = createServer((socket) => this.#sniff(socket, acceptor));
+      this.#server = createServer((socket) => this.#routeByFirstByte(socket, acceptor));
     } else if (tls === undefined) {
       this.#server = createServer(onStream);
     } else {
@@ -62,27 +62,27 @@ export class SystemServer implements StreamServer {
    * Detects TLS or plaintext from the first byte. While a socket waits for its TLS handshake to
    * start, reading continues, so that a close is noticed.
    */
-  #sniff(socket: Socket, acceptor: TlsAcceptor): void {
+  #routeByFirstByte(socket: Socket, acceptor: TlsAcceptor): void {
     const chunks: Buffer[] = [];
     let sizeBytes = 0;
-    const putBack = (): void => {
+    const pauseAndUnshiftChunks = (): void => {
       socket.off("data", onData).pause();
       socket.unshift(Buffer.concat(chunks.splice(0)));
     };
     const startTls = (): void => {
-      putBack();
+      pauseAndUnshiftChunks();
       acceptor.accept(socket);
     };
     const onData = (chunk: Buffer): void => {
       sizeBytes += chunk.length;
-      if (sizeBytes > WAITING_MAX_BYTES) socket.pause();
+      if (sizeBytes > PRE_HANDSHAKE_BUFFER_MAX_BYTES) socket.pause();
       if (chunks.push(chunk) > 1) return;
-      if (chunk[0] === TLS_HANDSHAKE) {
+      if (chunk[0] === TLS_HANDSHAKE_FIRST_BYTE) {
         if (this.#events.onTlsOffered === undefined) startTls();
         else this.#events.onTlsOffered(socket, startTls);
         return;
       }
-      putBack();
+      pauseAndUnshiftChunks();
       this.#events.onStream(socket, socket);
       socket.resume();
     };

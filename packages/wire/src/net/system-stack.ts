@@ -35,9 +35,9 @@ export const systemStack: NetworkStack = {
   connect: (
     { host, port }: Address,
     tls: ConnectionOptions | undefined,
-    secure?: SecureDial,
+    secureDial?: SecureDial,
   ): Socket => {
-    if (secure !== undefined) return connectSecurely({ host, port }, secure);
+    if (secureDial !== undefined) return connectSecurely({ host, port }, secureDial);
     if (tls === undefined) return connectPlain({ host, port });
     const servername = isIP(host) === 0 ? host : "";
     return tlsModule().connect({ servername, ...tls, host, port });
@@ -62,7 +62,7 @@ export const systemStack: NetworkStack = {
 };
 
 /** The most that Node.js reads at once. */
-const READ_BYTES: number = 64 * 1024;
+const READ_BUFFER_BYTES: number = 64 * 1024;
 
 /** Shared by all outgoing sockets: each read is copied out before the next one starts. */
 let readBuffer: Buffer | null = null;
@@ -74,11 +74,11 @@ let readBuffer: Buffer | null = null;
  * its `data` listener in this event loop turn.
  */
 function connectPlain({ host, port }: Address): Socket {
-  const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));
+  const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
   // Read from `filled`, because runtimes other than Node.js may not pass `buffer` itself.
-  const callback = (length: number, filled: Uint8Array): boolean => {
+  const callback = (length: number, filledBuffer: Uint8Array): boolean => {
     const chunk = Buffer.allocUnsafe(length);
-    chunk.set(filled.subarray(0, length));
+    chunk.set(filledBuffer.subarray(0, length));
     socket.emit("data", chunk);
     return true;
   };

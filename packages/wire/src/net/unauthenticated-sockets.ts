@@ -13,10 +13,10 @@ export interface UnauthenticatedLimits {
 export const UNAUTHENTICATED_LIMITS: UnauthenticatedLimits = { totalMax: 1024, perAddressMax: 256 };
 
 /** A socket that has sent data is protected from eviction for this long after it was accepted. */
-const GRACE_MS = 1000;
+const EVICTION_GRACE_MS = 1000;
 
 /** Sockets still allowed from each member's address when the port is at its socket limit. */
-const RESERVED_PER_ADDRESS = 8;
+const RESERVED_PER_MEMBER_ADDRESS = 8;
 
 export interface UnauthenticatedOptions {
   readonly limits: UnauthenticatedLimits;
@@ -37,14 +37,14 @@ interface PendingSocket {
   readonly address: string;
   readonly host: string;
   readonly isMember: boolean;
-  readonly sinceMs: number;
+  readonly acceptedAtMs: number;
   readonly helloTimer: StackTimer;
   hasSentNothing: boolean;
-  tls: QueuedHandshake | null;
+  tlsHandshake: QueuedHandshake | null;
   /** Set once its hello was accepted. */
   isAuthenticated: (() => boolean) | null;
   /** Whether the socket's login is being checked. If so, the socket does not count as idle. */
-  isServed?: (() => boolean) | undefined;
+  isLoggingIn?: (() => boolean) | undefined;
 }
 
 /**
@@ -74,12 +74,12 @@ export class UnauthenticatedSockets {
       address: formatAddress({ host, port: socket.remotePort ?? 0 }),
       host,
       isMember: this.#options.isMemberHost(host),
-      sinceMs: stack.nowMs(),
+      acceptedAtMs: stack.nowMs(),
       helloTimer: stack.after(helloTimeoutMs, () =>
         this.#close(pending, "timeout", `connected, but no hello within ${helloTimeoutMs} ms`),
       ),
       hasSentNothing: true,
-      tls: null,
+      tlsHandshake: null,
       isAuthenticated: null,
     };
     const sameHost = (this.#byHost.get(host) ?? new Set()).add(pending);
@@ -96,8 +96,8 @@ export class UnauthenticatedSockets {
     if (pending === undefined) return;
     const { host, isMember } = pending;
     pending.hasSentNothing = false;
-    pending.tls = { host, isMember, start: () => void (socket.destroyed || start()) };
-    this.#handshakeQueue.add(pending.tls);
+    pending.tlsHandshake = { host, isMember, start: () => void (socket.destroyed || start()) };
+    this.#handshakeQueue.add(pending.tlsHandshake);
   }
 
   /**
@@ -109,8 +109,8 @@ export class UnauthenticatedSockets {
     if (pending === undefined) return 0;
     pending.hasSentNothing = false;
     pending.helloTimer.cancel();
-    if (pending.tls !== null) this.#handshakeQueue.remove(pending.tls);
-    return this.#options.stack.nowMs() - pending.sinceMs;
+    if (pending.tlsHandshake !== null) this.#handshakeQueue.remove(pending.tlsHandshake);
+    return this.#options.stack.nowMs() - pending.acceptedAtMs;
   }
 
   /**
@@ -125,19 +125,19 @@ export class UnauthenticatedSockets {
     const pending = this.#pending.get(socket);
     if (pending === undefined) return;
     pending.isAuthenticated = isAuthenticated;
-    pending.isServed = isLoggingIn;
+    pending.isLoggingIn = isLoggingIn;
     if (isAuthenticated()) this.#remove(pending);
   }
 
   #enforceLimits(newest: PendingSocket, sameHost: Set<PendingSocket>): void {
     const { totalMax, perAddressMax } = this.#options.limits;
     const isFull = this.#options.isOutOfSockets();
-    const addressMax = isFull && newest.isMember ? RESERVED_PER_ADDRESS : perAddressMax;
+    const addressMax = isFull && newest.isMember ? RESERVED_PER_MEMBER_ADDRESS : perAddressMax;
     const nonMembersMax = isFull ? 0 : totalMax;
     let victim: PendingSocket | undefined;
-    if (this.#exceeds(sameHost, addressMax)) {
+    if (this.#exceedsAfterPruning(sameHost, addressMax)) {
       victim = this.#findIdle(sameHost);
-    } else if (this.#exceeds(this.#nonMembers, nonMembersMax)) {
+    } else if (this.#exceedsAfterPruning(this.#nonMembers, nonMembersMax)) {
       const [oldest] = this.#nonMembers;
       victim = this.#findIdle(this.#nonMembers) ?? oldest;
       // Slow logins from a few hosts must not lock out everyone else. So instead of the new socket,
@@ -155,7 +155,7 @@ export class UnauthenticatedSockets {
    * Whether `group` has more than `max` sockets, after removing those that have since
    * authenticated.
    */
-  #exceeds(group: Set<PendingSocket>, max: number): boolean {
+  #exceedsAfterPruning(group: Set<PendingSocket>, max: number): boolean {
     if (group.size <= max) return false;
     for (const pending of group) if (pending.isAuthenticated?.() === true) this.#remove(pending);
     return group.size > max;
@@ -167,12 +167,14 @@ export class UnauthenticatedSockets {
    */
   #findIdle(group: Set<PendingSocket>): PendingSocket | undefined {
     return [...group].find(
-      (one) => one.hasSentNothing || (this.#isPastGracePeriod(one) && one.isServed?.() !== true),
+      (pending) =>
+        pending.hasSentNothing ||
+        (this.#isPastGracePeriod(pending) && pending.isLoggingIn?.() !== true),
     );
   }
 
-  #isPastGracePeriod({ sinceMs }: PendingSocket): boolean {
-    return sinceMs < this.#options.stack.nowMs() - GRACE_MS;
+  #isPastGracePeriod({ acceptedAtMs }: PendingSocket): boolean {
+    return acceptedAtMs < this.#options.stack.nowMs() - EVICTION_GRACE_MS;
   }
 
   #close(pending: PendingSocket, kind: "timeout" | "overflow", message: string): void {
@@ -184,7 +186,7 @@ export class UnauthenticatedSockets {
   #remove(pending: PendingSocket): void {
     if (!this.#pending.delete(pending.socket)) return;
     pending.helloTimer.cancel();
-    if (pending.tls !== null) this.#handshakeQueue.remove(pending.tls);
+    if (pending.tlsHandshake !== null) this.#handshakeQueue.remove(pending.tlsHandshake);
     this.#nonMembers.delete(pending);
     const sameHost = this.#byHost.get(pending.host);
     sameHost?.delete(pending);

@@ -43,10 +43,10 @@ export async function rotateClusterKey(
   }
   const { signCertificate } = await import("./x509.ts");
   const { clusterId } = old;
-  const next = await createClusterKey(clusterId, validity);
-  const { validFromMs, expiresAtMs } = next.signer;
-  const authority = authorityParty(clusterId, next.key);
-  const cross = await signCertificate({
+  const newKey = await createClusterKey(clusterId, validity);
+  const { validFromMs, expiresAtMs } = newKey.signer;
+  const authority = authorityParty(clusterId, newKey.key);
+  const crossCertificate = await signCertificate({
     validFromMs,
     expiresAtMs,
     subject: authority,
@@ -57,7 +57,7 @@ export async function rotateClusterKey(
   // Normally the admin presents the CA's self-signed certificate. Nodes that trust only the old CA
   // also need the cross certificate in the chain, but nothing can follow a self-signed certificate.
   // So during a rotation the admin gets a separate leaf certificate.
-  const admin = await signCertificate({
+  const adminCertificate = await signCertificate({
     validFromMs,
     expiresAtMs,
     subject: { ...authority, commonName: "admin" },
@@ -65,8 +65,10 @@ export async function rotateClusterKey(
     usage: "client",
     uri: identityUri({ kind: "admin", clusterId, name: "" }),
   });
-  const certificates = [admin, cross, next.signer, old.signer].map((each) => each.certificate);
-  return parseClusterKey(certificates.join("") + next.key);
+  const certificates = [adminCertificate, crossCertificate, newKey.signer, old.signer].map(
+    (each) => each.certificate,
+  );
+  return parseClusterKey(certificates.join("") + newKey.key);
 }
 
 /** Drops the previous CA, if there is one. */
@@ -81,10 +83,11 @@ export function retireClusterKey(key: ClusterKey): ClusterKey {
  */
 export function serializeClusterKey(key: ClusterKey): string {
   const { clusterId, signer, previous } = key;
-  const trusted = previous === null ? "" : ` CA ${previous.id} is trusted until it is retired.`;
+  const previousCaNotice =
+    previous === null ? "" : ` CA ${previous.id} is trusted until it is retired.`;
   return [
     `# The key of Quorate cluster ${clusterId}. Keep it secret: its holder is the admin.\n`,
-    `# CA ${signer.id} signs.${trusted}\n`,
+    `# CA ${signer.id} signs.${previousCaNotice}\n`,
     key.cert,
     ...(previous === null ? [] : key.ca),
     key.key,

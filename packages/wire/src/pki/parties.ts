@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
 import { authorityId } from "../net/tls/cluster-key.ts";
-import type { Party } from "./x509.ts";
+import type { CertificateHolder } from "./x509.ts";
 
 /** A new P-256 key, in PEM. */
 export function newPrivateKey(): string {
@@ -12,10 +12,11 @@ export function newPrivateKey(): string {
 }
 
 /**
- * Describes the CA that owns `privateKey` as a `Party`: the subject or issuer of a certificate. The
- * common name includes an id derived from the CA's public key, so that two CAs never share a name.
+ * Describes the CA that owns `privateKey` as a `CertificateHolder`: the subject or issuer of a
+ * certificate. The common name includes an id derived from the CA's public key, so that two CAs
+ * never share a name.
  */
-export function authorityParty(clusterId: string, privateKey: string): Party {
+export function authorityParty(clusterId: string, privateKey: string): CertificateHolder {
   const id = authorityId(createPublicKey(privateKey).export({ type: "spki", format: "der" }));
   return { clusterId, commonName: `Quorate CA ${id}`, privateKey };
 }

@@ -8,7 +8,7 @@ import type { Validity } from "./validity.ts";
 import type {} from "./web-crypto.ts";
 
 /** The holder of a certificate. */
-export interface Party {
+export interface CertificateHolder {
   readonly clusterId: string;
   readonly commonName: string;
   /** P-256, in PEM. */
@@ -19,12 +19,12 @@ export interface Party {
  * What a certificate may be used for. `cross` is a cross-signed CA certificate: one CA signed by
  * another.
  */
-export type Usage = "root" | "cross" | "server" | "client";
+export type CertificateUsage = "root" | "cross" | "server" | "client";
 
 export interface CertificateFields extends Required<Validity> {
-  readonly subject: Party;
-  readonly issuer: Party;
-  readonly usage: Usage;
+  readonly subject: CertificateHolder;
+  readonly issuer: CertificateHolder;
+  readonly usage: CertificateUsage;
   readonly uri: string | null;
   /** Host names and IP addresses. */
   readonly hosts?: readonly string[];
@@ -39,9 +39,9 @@ export async function signCertificate(
   const { subject, issuer, uri, hosts = [] } = fields;
   const serial = timedSerial(Date.now(), randomBytes(10).toString("hex"));
   const publicKey = publicKeyOf(subject);
-  const names: x509.JsonGeneralName[] = [
+  const subjectAltNames: x509.JsonGeneralName[] = [
     ...(uri === null ? [] : [{ type: "url", value: uri } as const]),
-    ...hosts.map(hostName),
+    ...hosts.map(altNameForHost),
   ];
   const signingKey = createPrivateKey(issuer.privateKey).export({ type: "pkcs8", format: "der" });
   const certificate = await x509.X509CertificateGenerator.create({
@@ -55,7 +55,9 @@ export async function signCertificate(
     signingAlgorithm: ALGORITHM,
     extensions: [
       ...usageExtensions(fields.usage),
-      ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
+      ...(subjectAltNames.length === 0
+        ? []
+        : [new x509.SubjectAlternativeNameExtension(subjectAltNames)]),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
       await x509.AuthorityKeyIdentifierExtension.create(publicKeyOf(issuer)),
     ],
@@ -63,22 +65,22 @@ export async function signCertificate(
   return { certificate: `${certificate.toString("pem")}\n`, serial };
 }
 
-function hostName(host: string): x509.JsonGeneralName {
+function altNameForHost(host: string): x509.JsonGeneralName {
   if (isIP(host) !== 6) return { type: isIP(host) === 4 ? "ip" : "dns", value: host };
   // The library misparses IPv4-mapped addresses such as ::ffff:10.0.0.1, so use URL to normalize
   // them to hexadecimal.
   return { type: "ip", value: new URL(`quorate://[${host}]`).hostname.slice(1, -1) };
 }
 
-function distinguishedName({ clusterId, commonName }: Party): x509.JsonName {
+function distinguishedName({ clusterId, commonName }: CertificateHolder): x509.JsonName {
   return [{ O: [clusterId] }, { CN: [commonName] }];
 }
 
-function publicKeyOf({ privateKey }: Party): x509.PublicKey {
+function publicKeyOf({ privateKey }: CertificateHolder): x509.PublicKey {
   return new x509.PublicKey(createPublicKey(privateKey).export({ type: "spki", format: "der" }));
 }
 
-function usageExtensions(usage: Usage): x509.Extension[] {
+function usageExtensions(usage: CertificateUsage): x509.Extension[] {
   const { digitalSignature, keyCertSign } = x509.KeyUsageFlags;
   if (usage === "root" || usage === "cross") {
     // A root CA has path length 1, so that it can cross-sign the CA that replaces it. It needs

@@ -1,8 +1,8 @@
 /* Users, roles and permissions, with etcd's model (docs/guides/users.md). */
 import { unpackFields } from "./codec/body-reader.ts";
 import { packValue } from "./codec/body-writer.ts";
-import { asArray, asFields, asInteger, asEnum } from "./codec/checks.ts";
-import { BOUNDS, KEY_RANGE } from "./codec/records.ts";
+import { asArray, asUncheckedArray, asInteger, asEnum } from "./codec/checks.ts";
+import { KEY_RANGE_FIELDS, KEY_RANGE } from "./codec/records.ts";
 import * as t from "./codec/schema.ts";
 import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
@@ -27,7 +27,10 @@ export const BUILT_IN_ROLES = [
 ] as const;
 export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];
 
-/** Whether `name` is valid for a user or a role: 1 to 64 of A-Z a-z 0-9 . _ - @, starting with a letter or digit. */
+/**
+ * Whether `name` is valid for a user or a role: 1 to 64 of A-Z a-z 0-9 . _ - @, starting with a
+ * letter or digit.
+ */
 export function isAccessName(name: string): boolean {
   return name.length <= nameCharacters.value && /^[A-Za-z\d][\w.@-]*$/u.test(name);
 }
@@ -44,7 +47,7 @@ export type PermissionType = "read" | "write" | "readwrite";
 export interface KeyPermission extends t.Of<typeof PERMISSION> {}
 const PERMISSION = t.tuple("permission", {
   type: t.word<PermissionType>(["read", "write", "readwrite"]),
-  ...BOUNDS,
+  ...KEY_RANGE_FIELDS,
 });
 
 /**
@@ -79,12 +82,12 @@ export const PRINCIPAL = t.custom("principal", asPrincipal, principalFields);
 function principalFields(principal: Principal): unknown[] {
   if (principal.kind === "admin") return ["admin"];
   const { name, credential } = principal;
-  const proof = credential.kind === "password" ? credential.version : credential.serial;
-  return [credential.kind, name, proof];
+  const serialOrVersion = credential.kind === "password" ? credential.version : credential.serial;
+  return [credential.kind, name, serialOrVersion];
 }
 
 function asPrincipal(value: unknown, field: string): Principal {
-  const fields = asFields(value, field);
+  const fields = asUncheckedArray(value, field);
   const kind = asEnum(fields[0], `${field}.kind`, PRINCIPAL_KINDS);
   if (kind === "admin") return { kind };
   const credential: Credential =

@@ -25,8 +25,8 @@ export const GATED_PEER_MESSAGES = [
 export type GatedMessage = (typeof GATED_CLIENT_MESSAGES | typeof GATED_PEER_MESSAGES)[number];
 
 /** An injected fault on a node's link to one peer, which simulates a partition or a slow network. */
-export interface LinkFault extends t.ObjectOf<typeof LINK> {}
-const LINK = {
+export interface LinkFault extends t.ObjectOf<typeof LINK_FAULT_FIELDS> {}
+const LINK_FAULT_FIELDS = {
   peer: t.identifier,
   /**
    * `to`: messages that the node sends to the peer. `from`: those that it receives from the peer.
@@ -39,11 +39,11 @@ const LINK = {
   /** Delay of the remaining messages, in ms. */
   delayMs: t.number,
 };
-export const LINK_FAULTS = t.list<LinkFault>(t.map("link fault", LINK));
+export const LINK_FAULTS = t.list<LinkFault>(t.map("link fault", LINK_FAULT_FIELDS));
 
-const KINDS = {
+const FIELDS_BY_FAULT_KIND = {
   link: {
-    ...LINK,
+    ...LINK_FAULT_FIELDS,
     /** Each delay varies by up to this many ms in either direction. */
     jitterMs: t.number,
   },
@@ -58,7 +58,7 @@ const KINDS = {
      * discards it. `crash` kills the node's process with SIGKILL.
      */
     action: t.word(["hold", "drop", "crash"]),
-    direction: LINK.direction,
+    direction: LINK_FAULT_FIELDS.direction,
     message: t.word<GatedMessage>([...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES], "word"),
     peer: t.nullable(t.identifier),
     /** Only messages that carry or acknowledge this entry, or a later one. */
@@ -70,17 +70,26 @@ const KINDS = {
   },
 };
 /** One end of a link that drops or delays messages, without reordering them. */
-export interface WeakLink extends t.ObjectOf<typeof KINDS.link, { readonly kind: "link" }> {}
+export interface WeakLink extends t.ObjectOf<
+  typeof FIELDS_BY_FAULT_KIND.link,
+  { readonly kind: "link" }
+> {}
 /**
  * A fault on every write to the log. `full`: the write waits for disk space. `failing`: the node
  * aborts.
  */
-export interface DiskFault extends t.ObjectOf<typeof KINDS.disk, { readonly kind: "disk" }> {}
+export interface DiskFault extends t.ObjectOf<
+  typeof FIELDS_BY_FAULT_KIND.disk,
+  { readonly kind: "disk" }
+> {}
 /**
  * Intercepts matching messages as they leave a node (`to`) or reach it (`from`). A null field
  * matches all.
  */
-export interface Gate extends t.ObjectOf<typeof KINDS.gate, { readonly kind: "gate" }> {}
+export interface Gate extends t.ObjectOf<
+  typeof FIELDS_BY_FAULT_KIND.gate,
+  { readonly kind: "gate" }
+> {}
 
 /**
  * An injected fault that targets one node's link, disk or messages. Each such fault expires on its
@@ -88,7 +97,11 @@ export interface Gate extends t.ObjectOf<typeof KINDS.gate, { readonly kind: "ga
  */
 export type AimedFault = WeakLink | DiskFault | Gate;
 
-export const AIMED_FAULT: t.Field<AimedFault> = t.variants("aimed fault", "map", KINDS);
+export const AIMED_FAULT: t.Field<AimedFault> = t.variants(
+  "aimed fault",
+  "map",
+  FIELDS_BY_FAULT_KIND,
+);
 export const asAimedFault: Check<AimedFault> = AIMED_FAULT.decode;
 
 /**

@@ -29,12 +29,17 @@ function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
   if (typeof a.origin === "string" && typeof b.origin === "string") return a.origin !== b.origin;
   // `origin` is the cluster's unique id. It is assigned only once all initial members have started.
   // Until then, compare the members.
-  if (hasNameConflict(a, b) || hasNameConflict(b, a) || isRebuilt(a, b) || isRebuilt(b, a)) {
+  if (
+    hasNameConflict(a, b) ||
+    hasNameConflict(b, a) ||
+    isInRebuiltCluster(a, b) ||
+    isInRebuiltCluster(b, a)
+  ) {
     return true;
   }
-  if (!isWorkingMember(a) || !isWorkingMember(b)) return false;
-  const sharedMembers = a.members.filter((one) =>
-    b.members.some(({ address }) => address === one.address),
+  if (!isMemberWithLeader(a) || !isMemberWithLeader(b)) return false;
+  const sharedMembers = a.members.filter((member) =>
+    b.members.some(({ address }) => address === member.address),
   );
   return 2 * sharedMembers.length <= Math.min(a.members.length, b.members.length);
 }
@@ -45,20 +50,24 @@ function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
  */
 function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
   if (!isRefusedBy(node, other)) return false;
-  const [own, theirs] = [node, other].map(({ members }) =>
+  const [ownMemberEntry, otherMemberEntry] = [node, other].map(({ members }) =>
     members.find(({ id }) => id === node.nodeId),
   );
-  return own !== undefined && theirs !== undefined && own.address !== theirs.address;
+  return (
+    ownMemberEntry !== undefined &&
+    otherMemberEntry !== undefined &&
+    ownMemberEntry.address !== otherMemberEntry.address
+  );
 }
 
 /**
- * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `old`. This
+ * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `oldNode`. This
  * shows when either node refuses the other's connection. A single wiped node is refused too, but
  * never has a leader. To rule that case out, `node` must have a leader.
  */
-function isRebuilt(node: NodeStatus, old: NodeStatus): boolean {
-  if (typeof old.origin !== "string" || !isWorkingMember(node)) return false;
-  return isRefusedBy(node, old) || isRefusedBy(old, node);
+function isInRebuiltCluster(node: NodeStatus, oldNode: NodeStatus): boolean {
+  if (typeof oldNode.origin !== "string" || !isMemberWithLeader(node)) return false;
+  return isRefusedBy(node, oldNode) || isRefusedBy(oldNode, node);
 }
 
 function isRefusedBy(node: NodeStatus, other: NodeStatus): boolean {
@@ -66,7 +75,7 @@ function isRefusedBy(node: NodeStatus, other: NodeStatus): boolean {
   return code === "wrongIncarnation" || code === "otherHistory";
 }
 
-function isWorkingMember({ nodeId, leaderId, members }: NodeStatus): boolean {
+function isMemberWithLeader({ nodeId, leaderId, members }: NodeStatus): boolean {
   return leaderId !== null && members.some(({ id }) => id === nodeId);
 }
 
@@ -79,11 +88,11 @@ export function describeWorkingPredecessor(nodes: readonly StatusAt[]): string |
     address,
     status: { replaces = [] },
   } of nodes) {
-    const old = nodes.find(
-      ({ status }) => replaces.includes(status.origin ?? "") && isWorkingMember(status),
+    const oldNode = nodes.find(
+      ({ status }) => replaces.includes(status.origin ?? "") && isMemberWithLeader(status),
     );
-    if (old === undefined) continue;
-    return `the cluster at ${old.address} is still running, but its restored or recovered copy at ${address} takes precedence: stop one of them`;
+    if (oldNode === undefined) continue;
+    return `the cluster at ${oldNode.address} is still running, but its restored or recovered copy at ${address} takes precedence: stop one of them`;
   }
   return null;
 }

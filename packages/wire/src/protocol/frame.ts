@@ -9,11 +9,12 @@ import { FRAME_PREFIX_BYTES } from "./limits.ts";
  */
 const FIRST_BUFFER_BYTES = 4 * 1024;
 /**
- * Once `LARGE_BYTES` of a body have arrived, the buffer grows to this multiple of the received
- * size. A large value arrives in 64 KiB chunks, so its buffer is usually allocated only once.
+ * Once `FAST_GROWTH_THRESHOLD_BYTES` of a body have arrived, the buffer grows to this multiple of
+ * the received size. A large value arrives in 64 KiB chunks, so its buffer is usually allocated
+ * only once.
  */
-const LARGE_GROWTH_FACTOR = 32;
-const LARGE_BYTES = 32 * 1024;
+const FAST_GROWTH_FACTOR = 32;
+const FAST_GROWTH_THRESHOLD_BYTES = 32 * 1024;
 const GROWTH_FACTOR = 4;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -31,10 +32,10 @@ export class FrameDecoder {
    */
   bodyMaxBytes: number;
 
-  #prefixBytes = 0;
+  #prefixBytesRead = 0;
   #prefixValue = 0;
   /** Length of the body being read; 0 while reading a prefix. */
-  #bodyBytes = 0;
+  #declaredBodyBytes = 0;
   #buffer: Uint8Array = NO_BYTES;
   #bufferedBytes = 0;
   #failure: FrameError | null = null;
@@ -45,17 +46,17 @@ export class FrameDecoder {
 
   /** Whether a body has partly arrived. */
   get isWithinBody(): boolean {
-    return this.#bodyBytes > 0;
+    return this.#declaredBodyBytes > 0;
   }
 
   /** Removes and returns the bytes of the frame that has partly arrived. */
   takeUnfinished(): Uint8Array {
-    const prefixBytes = this.#bodyBytes > 0 ? FRAME_PREFIX_BYTES : this.#prefixBytes;
+    const prefixBytes = this.#declaredBodyBytes > 0 ? FRAME_PREFIX_BYTES : this.#prefixBytesRead;
     if (prefixBytes === 0) return NO_BYTES;
     const bytes = Buffer.allocUnsafe(prefixBytes + this.#bufferedBytes);
-    bytes.writeUIntBE(this.#bodyBytes + this.#prefixValue, 0, prefixBytes);
+    bytes.writeUIntBE(this.#declaredBodyBytes + this.#prefixValue, 0, prefixBytes);
     bytes.set(this.#buffer.subarray(0, this.#bufferedBytes), prefixBytes);
-    this.#prefixValue = this.#prefixBytes = this.#bodyBytes = this.#bufferedBytes = 0;
+    this.#prefixValue = this.#prefixBytesRead = this.#declaredBodyBytes = this.#bufferedBytes = 0;
     this.#buffer = NO_BYTES;
     return bytes;
   }
@@ -72,37 +73,37 @@ export class FrameDecoder {
     if (this.#failure !== null) throw this.#failure;
     let at = 0;
     while (at < chunk.length) {
-      if (this.#bodyBytes === 0) at = this.#readPrefix(chunk, at);
+      if (this.#declaredBodyBytes === 0) at = this.#readPrefix(chunk, at);
       else at = this.#readBody(chunk, at, onBody);
     }
   }
 
   #readPrefix(chunk: Uint8Array, from: number): number {
     let at = from;
-    while (at < chunk.length && this.#prefixBytes < FRAME_PREFIX_BYTES) {
+    while (at < chunk.length && this.#prefixBytesRead < FRAME_PREFIX_BYTES) {
       this.#prefixValue = this.#prefixValue * 256 + (chunk[at] ?? 0);
-      this.#prefixBytes += 1;
+      this.#prefixBytesRead += 1;
       at += 1;
     }
-    if (this.#prefixBytes === FRAME_PREFIX_BYTES) this.#startBody();
+    if (this.#prefixBytesRead === FRAME_PREFIX_BYTES) this.#startBody();
     return at;
   }
 
   #startBody(): void {
     const declaredBytes = this.#prefixValue;
     this.#prefixValue = 0;
-    this.#prefixBytes = 0;
+    this.#prefixBytesRead = 0;
     if (declaredBytes === 0) throw this.#fail("bodyEmpty", declaredBytes);
     if (declaredBytes > this.bodyMaxBytes) throw this.#fail("bodyTooLarge", declaredBytes);
-    this.#bodyBytes = declaredBytes;
+    this.#declaredBodyBytes = declaredBytes;
   }
 
   #readBody(chunk: Uint8Array, at: number, onBody: (body: Uint8Array) => void): number {
-    const missing = this.#bodyBytes - this.#bufferedBytes;
+    const missing = this.#declaredBodyBytes - this.#bufferedBytes;
     const taken = Math.min(missing, chunk.length - at);
     const part = new Uint8Array(chunk.buffer, chunk.byteOffset + at, taken);
     if (this.#bufferedBytes === 0 && taken === missing) {
-      this.#bodyBytes = 0;
+      this.#declaredBodyBytes = 0;
       onBody(part);
     } else {
       this.#append(part);
@@ -114,8 +115,8 @@ export class FrameDecoder {
   #append(part: Uint8Array): void {
     const needed = this.#bufferedBytes + part.length;
     if (needed > this.#buffer.length) {
-      const growth = needed < LARGE_BYTES ? GROWTH_FACTOR : LARGE_GROWTH_FACTOR;
-      const size = Math.min(this.#bodyBytes, Math.max(FIRST_BUFFER_BYTES, needed * growth));
+      const growth = needed < FAST_GROWTH_THRESHOLD_BYTES ? GROWTH_FACTOR : FAST_GROWTH_FACTOR;
+      const size = Math.min(this.#declaredBodyBytes, Math.max(FIRST_BUFFER_BYTES, needed * growth));
       const larger = unclearedBytes(size);
       larger.set(this.#buffer.subarray(0, this.#bufferedBytes));
       this.#buffer = larger;
@@ -125,10 +126,10 @@ export class FrameDecoder {
   }
 
   #finishBuffered(onBody: (body: Uint8Array) => void): void {
-    const body = markLasting(this.#buffer.subarray(0, this.#bodyBytes));
+    const body = markLasting(this.#buffer.subarray(0, this.#declaredBodyBytes));
     this.#buffer = NO_BYTES;
     this.#bufferedBytes = 0;
-    this.#bodyBytes = 0;
+    this.#declaredBodyBytes = 0;
     onBody(body);
   }
 

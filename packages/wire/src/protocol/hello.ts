@@ -119,12 +119,12 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    * Number of starts on the sender's data directory, including this one. A decrease reveals a
    * restored or copied directory. Null from a client.
    */
-  bootNumber: t.later(t.nullable(t.integer), null),
+  bootNumber: t.addedLater(t.nullable(t.integer), null),
   /**
    * Index of the latest configuration in the sender's log, committed or not. It lets a node that is
    * behind admit a member that it does not know yet. Null from a client.
    */
-  configurationIndex: t.later(t.nullable(t.integer), null),
+  configurationIndex: t.addedLater(t.nullable(t.integer), null),
   /**
    * The origin of the node's lineage, once committed. A node that joined with an empty log reports
    * the origin of the cluster that it joined. Absent if the node knows of none, and from a client.
@@ -153,10 +153,10 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
   etcdUrl: t.optional(t.text, null),
   /** From a node that dials a peer: its own term, vote and last log index. */
-  standing: t.optional<Standing>(t.tuple("standing", STANDING, t.PARENT_NAME), null),
+  standing: t.optional<Standing>(t.tuple("standing", STANDING, t.NAME_AS_PARENT), null),
   /** In the reply to a peer: what that peer has acknowledged to this node. */
   acknowledged: t.optional<Acknowledged>(
-    t.tuple("acknowledged", ACKNOWLEDGED, t.PARENT_NAME),
+    t.tuple("acknowledged", ACKNOWLEDGED, t.NAME_AS_PARENT),
     null,
   ),
   /** Between peers: the revision of the sender's store. It belongs to the last epoch in `epochs`. */

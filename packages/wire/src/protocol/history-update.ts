@@ -19,7 +19,7 @@ const EPOCH = t.tuple(
     /** The store's revision when the epoch began. */
     revision: t.integer,
   },
-  t.PARENT_NAME,
+  t.NAME_AS_PARENT,
 );
 
 export const EPOCHS = t.where(

@@ -29,13 +29,14 @@ export function identityUri({
   return `quorate://${clusterId}/${kind === "admin" ? kind : `${kind}/${name}`}`;
 }
 
-const URI = /^quorate:\/\/([\w.-]{1,64})\/(?:admin|(node|user)\/([\w.@-]{1,64}))$/u;
+const IDENTITY_URI_PATTERN =
+  /^quorate:\/\/([\w.-]{1,64})\/(?:admin|(node|user)\/([\w.@-]{1,64}))$/u;
 
 /** The inverse of {@link identityUri}. Null for any other URI. */
 export function parseIdentityUri(
   uri: string,
 ): Pick<Identity, "kind" | "clusterId" | "name"> | null {
-  const [, clusterId, kind, name = ""] = URI.exec(uri) ?? [];
+  const [, clusterId, kind, name = ""] = IDENTITY_URI_PATTERN.exec(uri) ?? [];
   if (clusterId === undefined) return null;
   return { kind: kind === "node" || kind === "user" ? kind : "admin", clusterId, name };
 }
@@ -86,8 +87,8 @@ export function plainSerial(text: string): string | null {
   if (digits === undefined) return null;
   const value = BigInt(`0x${digits}`);
   if (sign === "" || value === 0n) return value.toString(16);
-  const bytes = Math.floor((value - 1n).toString(2).length / 8) + 1;
-  return BigInt.asUintN(bytes * 8, -value).toString(16);
+  const byteCount = Math.floor((value - 1n).toString(2).length / 8) + 1;
+  return BigInt.asUintN(byteCount * 8, -value).toString(16);
 }
 
 /**

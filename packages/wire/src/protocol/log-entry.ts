@@ -29,28 +29,31 @@ export interface LogEntry extends EntryId {
 export interface StampRange extends t.Of<typeof STAMP_RANGE> {}
 export const STAMP_RANGE = t.map("stamps", { earliestMs: t.integer, latestMs: t.integer });
 
-function sorted<T>(field: t.Field<T>, idOf: (element: T) => NodeId): t.Field<readonly T[]> {
+function sortedListField<T>(
+  field: t.Field<T>,
+  idOf: (element: T) => NodeId,
+): t.Field<readonly T[]> {
   return t.where(t.list(field), "sorted and free of duplicates", (elements) =>
     elements.map(idOf).every((id, at, ids) => (ids[at - 1] ?? "") < id),
   );
 }
 
 /** An optional list, which the encoder omits if it is empty. */
-function unlessEmpty<T>(field: t.Field<readonly T[]>): t.Optional<readonly T[]> {
+function omittedIfEmpty<T>(field: t.Field<readonly T[]>): t.Optional<readonly T[]> {
   const encode = (values: readonly T[]) => (values.length === 0 ? null : field.encode(values));
   return t.orEmpty(t.optional({ ...field, encode }, null));
 }
 
 /** A member and its address. */
-export interface MemberAddress extends t.ObjectOf<typeof ADDRESS> {}
-const ADDRESS = {
+export interface MemberAddress extends t.ObjectOf<typeof ADDRESS_FIELDS> {}
+const ADDRESS_FIELDS = {
   id: t.identifier,
   /** `host:port`. */
   address: t.address,
 };
-export const ADDRESS_MAPS = t.list<MemberAddress>(t.map("address map", ADDRESS));
-const ADDRESSES = sorted<MemberAddress>(
-  t.tuple("address pair", ADDRESS, t.PARENT_NAME),
+export const ADDRESS_MAPS = t.list<MemberAddress>(t.map("address map", ADDRESS_FIELDS));
+const SORTED_ADDRESS_PAIRS = sortedListField<MemberAddress>(
+  t.tuple("address pair", ADDRESS_FIELDS, t.NAME_AS_PARENT),
   ({ id }) => id,
 );
 
@@ -58,11 +61,11 @@ const ADDRESSES = sorted<MemberAddress>(
  * One of the original members of a cluster. `id` is its node id, and `incarnation` is the random id
  * of its data directory.
  */
-export interface Founder extends t.ObjectOf<typeof FOUNDER> {}
-const FOUNDER = { id: t.identifier, incarnation: t.identifier };
-export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER));
-const FOUNDER_PAIR = t.tuple("node", FOUNDER, t.PARENT_NAME);
-export const FOUNDERS = sorted<Founder>(
+export interface Founder extends t.ObjectOf<typeof FOUNDER_FIELDS> {}
+const FOUNDER_FIELDS = { id: t.identifier, incarnation: t.identifier };
+export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER_FIELDS));
+const FOUNDER_PAIR = t.tuple("node", FOUNDER_FIELDS, t.NAME_AS_PARENT);
+export const FOUNDERS = sortedListField<Founder>(
   // Any field added to this tuple must be an identifier, because released decoders validate every
   // element as one.
   t.decodedBy(FOUNDER_PAIR, (value, name) =>
@@ -105,9 +108,9 @@ const ORIGIN = t.tuple(
      * The lineages that this one has replaced through a restore or a recovery, newest first: 1 to
      * 8 of them. Absent if it has replaced none.
      */
-    replaces: unlessEmpty(REPLACED_ORIGINS),
+    replaces: omittedIfEmpty(REPLACED_ORIGINS),
   },
-  t.PARENT_NAME,
+  t.NAME_AS_PARENT,
 );
 
 /**
@@ -129,7 +132,7 @@ export function replacing(previous: {
   return replacedIds.length === 0 ? {} : { replaces: replacedIds.slice(0, REPLACES_MAX) };
 }
 
-const IDS = sorted(t.identifier, (id) => id);
+const SORTED_NODE_IDS = sortedListField(t.identifier, (id) => id);
 /**
  * The voters and learners. During a change (joint consensus, Raft §6), `votersOutgoing` holds C_old
  * and `voters` holds C_new. Otherwise `votersOutgoing` is empty. Each list is sorted and free of
@@ -140,16 +143,16 @@ const UNCHECKED_CONFIGURATION = t.tuple(
   "configuration",
   {
     /** Empty only on a server that is waiting to be added, and never in an entry. */
-    voters: IDS,
+    voters: SORTED_NODE_IDS,
     /** The old voters during joint consensus, and otherwise empty. */
-    votersOutgoing: IDS,
-    learners: IDS,
+    votersOutgoing: SORTED_NODE_IDS,
+    learners: SORTED_NODE_IDS,
     /** Learners that the leader promotes to voters once they have caught up (Diss. §4.2.1). */
-    staging: t.orNil(t.later(IDS, [])),
+    staging: t.orNil(t.addedLater(SORTED_NODE_IDS, [])),
     /** The members' addresses, sorted by id. Members with an unknown address are omitted. */
-    addresses: t.orNil(t.later(ADDRESSES, [])),
+    addresses: t.orNil(t.addedLater(SORTED_ADDRESS_PAIRS, [])),
     /** The ids of all former members. They can never be added again. */
-    retired: t.orNil(t.later(IDS, [])),
+    retired: t.orNil(t.addedLater(SORTED_NODE_IDS, [])),
     /** Absent until the lineage has an origin. Every later configuration includes it. */
     origin: t.optional<Origin>(ORIGIN, null),
     /**
@@ -160,7 +163,7 @@ const UNCHECKED_CONFIGURATION = t.tuple(
      * its name.
      * An older release drops this list. That is safe: it only makes replacements provisional again.
      */
-    confirmed: unlessEmpty(IDS),
+    confirmed: omittedIfEmpty(SORTED_NODE_IDS),
   },
   (_, key) => `Configuration.${key}`,
 );

@@ -69,7 +69,7 @@ function truncateNodeEvent(event: NodeEvent): NodeEvent {
   return { ...event, text: truncateText(event.text), details };
 }
 
-const DETAIL_NAME = /^[A-Za-z][A-Za-z0-9]{0,63}$/u;
+const DETAIL_NAME_PATTERN = /^[A-Za-z][A-Za-z0-9]{0,63}$/u;
 const DETAILS_MAX = 32;
 
 function asDetails(value: unknown, field: string): Details {
@@ -79,7 +79,7 @@ function asDetails(value: unknown, field: string): Details {
   }
   const details: Record<string, string | number | boolean | null> = {};
   for (const [name, detail] of entries) {
-    if (!DETAIL_NAME.test(name)) throw badField(field, "a map with alphanumeric keys");
+    if (!DETAIL_NAME_PATTERN.test(name)) throw badField(field, "a map with alphanumeric keys");
     details[name] = asDetail(detail, `${field}.${name}`);
   }
   return details;

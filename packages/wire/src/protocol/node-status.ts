@@ -58,12 +58,12 @@ const PEER = t.map("peer", {
   /**
    * Bytes received and total size of the snapshot being sent to the peer. Null if there is none.
    */
-  snapshotOffset: t.later(t.nullable(t.integer), null),
-  snapshotBytes: t.later(t.nullable(t.integer), null),
+  snapshotOffset: t.addedLater(t.nullable(t.integer), null),
+  snapshotBytes: t.addedLater(t.nullable(t.integer), null),
   /** Catch-up rounds of a staging learner so far (Diss. §4.2.1). */
-  catchUpRounds: t.later(t.nullable(t.integer), null),
+  catchUpRounds: t.addedLater(t.nullable(t.integer), null),
   /** Why the peer refuses this node, with a remedy. Null if no refusal is known. */
-  refusal: t.later(t.nullable(t.text), null),
+  refusal: t.addedLater(t.nullable(t.text), null),
   /** This node is the leader, and the peer is not keeping up with its log. Absent means false. */
   lagging: t.defaulted(t.boolean, false),
   /** Raft messages received from the peer in the last complete second. Null or absent if unknown. */
@@ -190,22 +190,22 @@ const STATUS = t.map("status", {
   commitP50Ms: t.nullable(t.number),
   commitP99Ms: t.nullable(t.number),
   /** Log index of the current configuration, or 0 for the bootstrap configuration. */
-  configurationIndex: t.later(t.integer, 0),
+  configurationIndex: t.addedLater(t.integer, 0),
   /** Last index and size of the latest snapshot, or 0 if there is none. */
-  snapshotIndex: t.later(t.integer, 0),
-  snapshotBytes: t.later(t.integer, 0),
+  snapshotIndex: t.addedLater(t.integer, 0),
+  snapshotBytes: t.addedLater(t.integer, 0),
   /**
    * `stalled`: a write is taking longer than an election timeout. `full`: the disk has no room for a
    * write, or for the next snapshot.
    */
-  storageState: t.later(STORAGE_STATE, "ok"),
+  storageState: t.addedLater(STORAGE_STATE, "ok"),
   /**
    * Describes the resource that storage is waiting for: disk space, a quota or a file descriptor.
    * Null or absent if there is none.
    */
   storageShortage: t.defaulted(t.nullable(t.text), null),
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
-  retired: t.later(t.boolean, false),
+  retired: t.addedLater(t.boolean, false),
   /**
    * The id of the cluster's history, which is new after each bootstrap, restore or recovery. Null
    * or absent if the node knows none, or runs 0.1.
@@ -216,12 +216,12 @@ const STATUS = t.map("status", {
   /** Present while the node has no data and is not a member. It then reports an empty log. */
   waiting: t.defaulted(t.nullable<WaitingStatus>(WAITING_STATUS), null),
   /** Number of open client sessions. */
-  sessions: t.later(t.integer, 0),
+  sessions: t.addedLater(t.integer, 0),
   /**
    * Hash of the store at `lastApplied`, equal on all nodes at the same index. Empty if not
    * reported.
    */
-  stateHash: t.later(HASH, ""),
+  stateHash: t.addedLater(HASH, ""),
   /**
    * A node whose state differs from this node's at the same log index. Null or absent if none is
    * known.
@@ -256,9 +256,9 @@ const STATUS = t.map("status", {
    */
   lastBackupAtMs: t.defaulted(t.nullable(t.integer), null),
   /** Whether the node accepts SetFaults and AimFault. */
-  faultsAllowed: t.later(t.boolean, false),
+  faultsAllowed: t.addedLater(t.boolean, false),
   /** Faults injected into the node's links. */
-  faults: t.later(LINK_FAULTS, []),
+  faults: t.addedLater(LINK_FAULTS, []),
   /** The faults injected by `AimFault` requests. Those that affect links also appear in `faults`. */
   aimedFaults: t.defaulted(t.list(AIMED_FAULT), []),
   /**

@@ -7,22 +7,22 @@ import {
   badField,
 } from "./codec/checks.ts";
 import { encodeEntriesCached } from "./codec/entries-memo.ts";
-import { decodeKeptEntries, recordPartsOf } from "./codec/entries.ts";
+import { decodeKeptEntries, encodeEntriesWithoutCopy } from "./codec/entries.ts";
 import * as t from "./codec/schema.ts";
 import { CONFIGURATION, type LogEntry } from "./log-entry.ts";
 
 /**
  * The codec for log entries, which travel as one binary field. Decoding copies them out of the
- * frame, because the log keeps them. When encoding, `recordPartsOf` avoids copying large entries,
- * and returns null for small ones.
+ * frame, because the log keeps them. When encoding, `encodeEntriesWithoutCopy` avoids copying large
+ * entries, and returns null for small ones.
  */
-const ENTRIES = t.custom<readonly LogEntry[]>(
+const ENTRIES_CODEC = t.custom<readonly LogEntry[]>(
   "bytes",
   (value, name) => {
     const records = asBytes(value, name);
     return records.byteLength === 0 ? [] : decodeKeptEntries(records);
   },
-  (entries) => recordPartsOf(entries) ?? encodeEntriesCached(entries),
+  (entries) => encodeEntriesWithoutCopy(entries) ?? encodeEntriesCached(entries),
 );
 
 export const RAFT_CODECS = t.byType(
@@ -61,7 +61,7 @@ export const RAFT_CODECS = t.byType(
   }),
 
   /** Raft Figure 2, AppendEntries RPC; without entries it is the heartbeat. */
-  t.byHand(
+  t.handWritten(
     t.message("AppendEntries", 0x14, {
       term: t.integer,
       leaderId: t.identifier,
@@ -74,14 +74,14 @@ export const RAFT_CODECS = t.byType(
        * began, as a linearizable read requires (Diss. §6.4).
        */
       round: t.integer,
-      entries: ENTRIES,
+      entries: ENTRIES_CODEC,
       /** In a heartbeat: the leader's own log is durable up to here. Raft's rules do not use it. */
       durableIndex: t.optional(t.integer, null),
     }),
     {
       toFields: (m, code) => {
         const { term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round } = m;
-        const records = ENTRIES.encode(m.entries);
+        const records = ENTRIES_CODEC.encode(m.entries);
         const fields = [
           code,
           term,
@@ -104,7 +104,7 @@ export const RAFT_CODECS = t.byType(
           prevLogTerm: asInteger(fields[4], "AppendEntries.prevLogTerm"),
           leaderCommit: asInteger(fields[5], "AppendEntries.leaderCommit"),
           round: asInteger(fields[6], "AppendEntries.round"),
-          entries: ENTRIES.decode(fields[7], "AppendEntries.entries"),
+          entries: ENTRIES_CODEC.decode(fields[7], "AppendEntries.entries"),
         } as const;
         checkContiguous(request.entries, request.prevLogIndex, request.prevLogTerm, request.term);
         if (t.fieldOr(fields, 8, null) === null) return request;
@@ -112,7 +112,7 @@ export const RAFT_CODECS = t.byType(
       },
     },
   ),
-  t.byHand(
+  t.handWritten(
     t.message("AppendEntriesReply", 0x15, {
       term: t.integer,
       /** Whether the log has an entry with term `prevLogTerm` at `prevLogIndex` (Raft §5.3). */

@@ -9,8 +9,8 @@ export const RECOVERY_CAPABILITY = "recovery";
  * Identifies a node's log exactly: for the same data directory, an equal last index and term imply
  * equal entries (Raft §5.3).
  */
-export interface LogPosition extends t.ObjectOf<typeof POSITION> {}
-const POSITION = {
+export interface LogPosition extends t.ObjectOf<typeof LOG_POSITION_FIELDS> {}
+const LOG_POSITION_FIELDS = {
   id: t.identifier,
   /** The unique id of the node's data directory. */
   incarnation: t.identifier,
@@ -19,9 +19,9 @@ const POSITION = {
 };
 
 /** A surviving node, as listed in a recovery plan. */
-export interface PlannedSurvivor extends t.ObjectOf<typeof SURVIVOR> {}
-const SURVIVOR = {
-  ...POSITION,
+export interface PlannedSurvivor extends t.ObjectOf<typeof SURVIVOR_FIELDS> {}
+const SURVIVOR_FIELDS = {
+  ...LOG_POSITION_FIELDS,
   /** The node's configured name, which becomes its id in the recovered cluster. */
   name: t.identifier,
   /** Its advertised `host:port`. */
@@ -32,9 +32,9 @@ const SURVIVOR = {
  * A summary of a surviving node's log and configuration. A recovery seals each surviving node,
  * which takes the node out of the old cluster. From then on the summary does not change.
  */
-export interface SurvivorLog extends t.Of<typeof LOG> {}
-const LOG = t.map("survivor log", {
-  ...SURVIVOR,
+export interface SurvivorLog extends t.Of<typeof SURVIVOR_LOG> {}
+const SURVIVOR_LOG = t.map("survivor log", {
+  ...SURVIVOR_FIELDS,
   /**
    * The unique id of this generation of the cluster. Each restore or recovery starts a new
    * generation.
@@ -65,7 +65,7 @@ export const RECOVERY_PLAN = t.map("plan", {
   /** The plan's id: a hash that covers the other fields and the choice of whose log is kept. */
   id: t.identifier,
   /** Sorted by name. */
-  survivors: t.list<PlannedSurvivor>(t.map("survivor", SURVIVOR)),
+  survivors: t.list<PlannedSurvivor>(t.map("survivor", SURVIVOR_FIELDS)),
   lost: t.list(t.identifier),
 });
 
@@ -83,7 +83,7 @@ const PHASE = t.word(["leader", "member", "retired", "sealing", "sealed", "reser
 export interface SurvivorState extends t.Of<typeof SURVIVOR_STATE> {}
 export const SURVIVOR_STATE = t.map("survivor state", {
   phase: PHASE,
-  log: LOG,
+  log: SURVIVOR_LOG,
   /** The members that it is connected to. */
   connected: t.list(t.identifier),
   /**

@@ -25,8 +25,8 @@ export class SequenceMap<Value extends object> {
   }
 
   get(key: number): Value | undefined {
-    const at = key & (this.#keys.length - 1);
-    if (this.#keys[at] === key) return this.#values[at];
+    const slot = key & (this.#keys.length - 1);
+    if (this.#keys[slot] === key) return this.#values[slot];
     return this.#displaced.size === 0 ? undefined : this.#displaced.get(key);
   }
 
@@ -34,20 +34,20 @@ export class SequenceMap<Value extends object> {
   set(key: number, value: Value): void {
     this.delete(key);
     if (2 * this.#ringCount >= this.#keys.length) this.#grow();
-    const at = key & (this.#keys.length - 1);
-    const other = this.#values[at];
-    if (other === undefined) this.#ringCount += 1;
-    else this.#displaced.set(this.#keys[at] ?? -1, other);
-    this.#keys[at] = key;
-    this.#values[at] = value;
+    const slot = key & (this.#keys.length - 1);
+    const occupant = this.#values[slot];
+    if (occupant === undefined) this.#ringCount += 1;
+    else this.#displaced.set(this.#keys[slot] ?? -1, occupant);
+    this.#keys[slot] = key;
+    this.#values[slot] = value;
   }
 
   /** Returns whether the key was present. */
   delete(key: number): boolean {
-    const at = key & (this.#keys.length - 1);
-    if (this.#keys[at] !== key) return this.#displaced.size > 0 && this.#displaced.delete(key);
-    this.#keys[at] = -1;
-    this.#values[at] = undefined;
+    const slot = key & (this.#keys.length - 1);
+    if (this.#keys[slot] !== key) return this.#displaced.size > 0 && this.#displaced.delete(key);
+    this.#keys[slot] = -1;
+    this.#values[slot] = undefined;
     this.#ringCount -= 1;
     return true;
   }
@@ -77,15 +77,15 @@ export class SequenceMap<Value extends object> {
 
   #ringEntries(): [number, Value][] {
     const entries: [number, Value][] = [];
-    this.#values.forEach((value, at) => {
-      if (value !== undefined) entries.push([this.#keys[at] ?? -1, value]);
+    this.#values.forEach((value, slot) => {
+      if (value !== undefined) entries.push([this.#keys[slot] ?? -1, value]);
     });
     return entries;
   }
 
-  #resetRing(slots: number): void {
-    this.#keys = Array.from({ length: slots }, () => -1);
-    this.#values = Array.from({ length: slots }, () => undefined);
+  #resetRing(slotCount: number): void {
+    this.#keys = Array.from({ length: slotCount }, () => -1);
+    this.#values = Array.from({ length: slotCount }, () => undefined);
     this.#ringCount = 0;
   }
 

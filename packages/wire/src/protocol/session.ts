@@ -1,10 +1,10 @@
 /* The session id and sequence number that deduplicate a write (Diss. §6.3). */
-import { asFields } from "./codec/checks.ts";
+import { asUncheckedArray } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 
 /** Identifies a write within its session, so that it takes effect once however often it is sent. */
-export interface SessionOperation extends t.Of<typeof OPERATION> {}
-export const OPERATION = t.tuple("session", {
+export interface SessionOperation extends t.Of<typeof SESSION_OPERATION> {}
+export const SESSION_OPERATION = t.tuple("session", {
   sessionId: t.integer,
   /** The write's sequence number in the session: 1, 2, 3, … A retry keeps its number. */
   serial: t.integer,
@@ -17,16 +17,16 @@ export const OPERATION = t.tuple("session", {
 
 /** Without a session, a request that is sent twice takes effect twice. */
 export const SESSION: t.Field<SessionOperation | null> = {
-  ...t.nullable(OPERATION),
+  ...t.nullable(SESSION_OPERATION),
   // Hand-written for speed, because every write has this field.
   encode: (session) =>
     session === null ? null : [session.sessionId, session.serial, session.ackedBelow],
   decode: (value, name) => {
     if (value === null) return null;
-    const [sessionId, serial, ackedBelow] = asFields(value, name);
+    const [sessionId, serial, ackedBelow] = asUncheckedArray(value, name);
     const isValid =
       isPositiveInteger(sessionId) && isPositiveInteger(serial) && isPositiveInteger(ackedBelow);
-    return isValid ? { sessionId, serial, ackedBelow } : OPERATION.decode(value, name);
+    return isValid ? { sessionId, serial, ackedBelow } : SESSION_OPERATION.decode(value, name);
   },
 };
 

@@ -17,16 +17,16 @@ export class SeededRandom {
   /** The same `seed` gives the same sequence. */
   constructor(seed: string) {
     this.#seed = seed;
-    const words: number[] = [];
+    const stateWords: number[] = [];
     for (let salt = 0; salt < 2; salt++) {
       const hash = new RunningHash();
       hash.number(salt);
       hash.text(seed);
       const value = hash.value();
-      words.push(value | 0, Math.floor(value / 2 ** 21) | 0);
+      stateWords.push(value | 0, Math.floor(value / 2 ** 21) | 0);
     }
-    [this.#a = 1, this.#b = 2, this.#c = 3, this.#d = 4] = words;
-    for (let round = 0; round < 8; round++) this.#next();
+    [this.#a = 1, this.#b = 2, this.#c = 3, this.#d = 4] = stateWords;
+    for (let round = 0; round < 8; round++) this.#nextUint32();
   }
 
   /**
@@ -39,7 +39,7 @@ export class SeededRandom {
 
   /** A number in [0, 1). */
   unit(): number {
-    return (this.#next() + (this.#next() >>> 11) / 2 ** 21) / 2 ** 32;
+    return (this.#nextUint32() + (this.#nextUint32() >>> 11) / 2 ** 21) / 2 ** 32;
   }
 
   /** An integer in [0, `exclusiveMax`), where `exclusiveMax` is 1 to 2^48. */
@@ -80,19 +80,19 @@ export class SeededRandom {
   }
 
   /** The next 32 bits. */
-  #next(): number {
-    const scrambled = Math.imul(rotate(Math.imul(this.#b, 5), 7), 9) >>> 0;
+  #nextUint32(): number {
+    const scrambled = Math.imul(rotateLeft(Math.imul(this.#b, 5), 7), 9) >>> 0;
     const shifted = this.#b << 9;
     this.#c ^= this.#a;
     this.#d ^= this.#b;
     this.#b ^= this.#c;
     this.#a ^= this.#d;
     this.#c ^= shifted;
-    this.#d = rotate(this.#d, 11);
+    this.#d = rotateLeft(this.#d, 11);
     return scrambled;
   }
 }
 
-function rotate(word: number, bits: number): number {
+function rotateLeft(word: number, bits: number): number {
   return (word << bits) | (word >>> (32 - bits));
 }

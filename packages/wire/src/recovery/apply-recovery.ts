@@ -44,7 +44,7 @@ export interface ApplyOptions extends RecoveryTarget {
    * Called with a backup of the surviving log that the recovery has chosen. At that point the
    * recovery can still be cancelled.
    */
-  readonly save?: ((copy: BackupSource) => Promise<unknown>) | undefined;
+  readonly save?: ((backup: BackupSource) => Promise<unknown>) | undefined;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
 }
 
@@ -89,7 +89,7 @@ class Recovery {
   }
 
   async run(): Promise<RecoveryResult> {
-    this.#recordProgress("start", 1);
+    this.#extendDeadlineOnProgress("start", 1);
     for (;;) {
       try {
         return await this.#attempt();
@@ -113,7 +113,7 @@ class Recovery {
       const leaderAddress = recoveredNodes.find(({ phase }) => phase === "leader")?.via;
       return {
         plan,
-        leader: await this.#servingLeader(leaderAddress, survey),
+        leader: await this.#requireLeaderStatus(leaderAddress, survey),
         copy: this.#backupSummary,
       };
     }
@@ -123,9 +123,9 @@ class Recovery {
     await settleAllOrThrow(
       assessment.plan.survivors.map((one) => this.#seal(one, assessment.plan)),
     );
-    const copy = new SurvivorBackup(this.#caller, assessment.source.log);
-    this.#backupSummary = await this.#verifyAndSave(copy);
-    const leader = await this.#bootstrap(assessment.plan, copy, this.#backupSummary);
+    const backup = new SurvivorBackup(this.#caller, assessment.source.log);
+    this.#backupSummary = await this.#verifyAndSave(backup);
+    const leader = await this.#bootstrap(assessment.plan, backup, this.#backupSummary);
     return { plan: assessment.plan, leader, copy: this.#backupSummary };
   }
 
@@ -181,24 +181,28 @@ class Recovery {
       }
       await pauseBeforeRetry(this.#caller);
     }
-    this.#recordProgress(`seal ${name}`, 1);
+    this.#extendDeadlineOnProgress(`seal ${name}`, 1);
   }
 
-  async #verifyAndSave(copy: SurvivorBackup): Promise<BackupSummary> {
+  async #verifyAndSave(backup: SurvivorBackup): Promise<BackupSummary> {
     const { save } = this.#options;
-    const sizeBytes = await copy.waitUntilWritten((bytes) => {
-      this.#report("copying", bytes, null);
+    const sizeBytes = await backup.waitUntilWritten((bytes) => {
+      this.#reportProgress("copying", bytes, null);
       return !this.#isPastDeadline;
     });
-    const summary = await copy.verify(sizeBytes, (at) => this.#report("verifying", at, sizeBytes));
-    const content = copy.content(sizeBytes, (at) => this.#report("saving", at, sizeBytes));
+    const summary = await backup.verify(sizeBytes, (at) =>
+      this.#reportProgress("verifying", at, sizeBytes),
+    );
+    const content = backup.readSnapshotChunks(sizeBytes, (at) =>
+      this.#reportProgress("saving", at, sizeBytes),
+    );
     if (summary.id !== this.#backupSummary?.id) await save?.({ header: summary.header, content });
     return summary;
   }
 
   async #bootstrap(
     plan: RecoveryPlan,
-    copy: SurvivorBackup,
+    backup: SurvivorBackup,
     summary: BackupSummary,
   ): Promise<NodeStatus> {
     const { wallMs, timeoutMs, extraMs } = this.#options;
@@ -211,10 +215,10 @@ class Recovery {
         endpoints: members.map(({ address }) => address),
         members,
         ignoresInitialCluster: true,
-        backup: { ...summary, read: (offset, length) => copy.read(offset, length) },
+        backup: { ...summary, read: (offset, length) => backup.read(offset, length) },
         wallMs: wallMs(),
         onProgress: ({ node, receivedBytes, writtenBytes }) => {
-          this.#recordProgress(`found ${node}`, receivedBytes + writtenBytes);
+          this.#extendDeadlineOnProgress(`found ${node}`, receivedBytes + writtenBytes);
           const fraction = Math.min(1, (receivedBytes + writtenBytes) / (2 * summary.sizeBytes));
           this.#options.onProgress?.({ step: "founding", fraction });
         },
@@ -231,20 +235,23 @@ class Recovery {
     }
   }
 
-  async #servingLeader(address: string | undefined, { failures }: Survey): Promise<NodeStatus> {
-    this.#recordProgress("founded", 1);
+  async #requireLeaderStatus(
+    address: string | undefined,
+    { failures }: Survey,
+  ): Promise<NodeStatus> {
+    this.#extendDeadlineOnProgress("founded", 1);
     const node = address === undefined ? null : await surveyNode(this.#caller, address);
     if (node !== null && "status" in node && node.status.role === "leader") return node.status;
     const message = "the new lineage is founded, but has no leader yet";
     throw new RecoveryError("unfinished", message, [...failures.values()]);
   }
 
-  #report(step: RecoveryProgress["step"], bytes: number, totalBytes: number | null): void {
-    this.#recordProgress(step, bytes);
+  #reportProgress(step: RecoveryProgress["step"], bytes: number, totalBytes: number | null): void {
+    this.#extendDeadlineOnProgress(step, bytes);
     this.#options.onProgress?.({ step, fraction: totalBytes === null ? null : bytes / totalBytes });
   }
 
-  #recordProgress(step: string, position: number): void {
+  #extendDeadlineOnProgress(step: string, position: number): void {
     if (position <= (this.#maxProgress.get(step) ?? 0)) return;
     this.#maxProgress.set(step, position);
     this.#deadlineMs = this.#options.stack.nowMs() + this.#options.timeoutMs;

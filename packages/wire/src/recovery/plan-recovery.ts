@@ -71,20 +71,20 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
     throw new RecoveryError("unreachable", what, [...failures.values()]);
   }
   const sealed = nodes.filter(isSealed);
-  const reserved = sealed.find(({ phase }) => phase === "reserved");
-  if (reserved !== undefined) {
+  const nodePromisedToBootstrap = sealed.find(({ phase }) => phase === "reserved");
+  if (nodePromisedToBootstrap !== undefined) {
     throw new RecoveryError("reserved", "it is too late to cancel the recovery", [
-      `${reserved.log.id} has promised to found the new lineage, which may already exist`,
+      `${nodePromisedToBootstrap.log.id} has promised to found the new lineage, which may already exist`,
     ]);
   }
   const mismatch = checkSameCluster(nodes);
   if (mismatch !== null) throw mismatch;
   const unseal = async (address: string): Promise<void> => {
     for (;;) {
-      const node = await sendRecoverStep(caller, address, "unseal");
-      if (typeof node !== "string" && !isSealed(node)) return;
+      const nodeOrErrorText = await sendRecoverStep(caller, address, "unseal");
+      if (typeof nodeOrErrorText !== "string" && !isSealed(nodeOrErrorText)) return;
       if (stack.nowMs() >= deadlineMs) {
-        const why = typeof node === "string" ? [node] : [];
+        const why = typeof nodeOrErrorText === "string" ? [nodeOrErrorText] : [];
         throw new RecoveryError("unreachable", `${address} is not a member again yet`, why);
       }
       await pauseBeforeRetry(caller);

@@ -38,42 +38,42 @@ export interface Assessment {
  * again.
  */
 export function assess(survey: Survey): Assessment | RecoveryError {
-  const unfinished = checkNotBootstrapping(survey.nodes);
-  if (unfinished !== null) return unfinished;
-  const nodes = currentNodes(survey.nodes);
+  const bootstrappingError = checkNotBootstrapping(survey.nodes);
+  if (bootstrappingError !== null) return bootstrappingError;
+  const nodes = currentMembers(survey.nodes);
   if (nodes.length === 0) {
     const message = "no node that has the cluster's data is reachable";
     return new RecoveryError("unreachable", message, [...survey.failures.values()]);
   }
   const mismatch = checkSameCluster(survey.nodes);
   if (mismatch !== null) return mismatch;
-  const best = bestLog(nodes.map(({ log }) => log));
+  const chosenLog = bestLog(nodes.map(({ log }) => log));
   const survivors = nodes
-    .filter(({ log }) => log === best || best.members.some(({ id }) => id === log.id))
-    .map((node) => ({ ...node, divergentEntries: divergentEntries(node.log, best) }));
+    .filter(({ log }) => log === chosenLog || chosenLog.members.some(({ id }) => id === log.id))
+    .map((node) => ({ ...node, divergentEntries: divergentEntries(node.log, chosenLog) }));
   const isSurvivor = (id: NodeId): boolean => survivors.some(({ log }) => log.id === id);
-  const lost = best.members
+  const lost = chosenLog.members
     .filter(({ id }) => !isSurvivor(id))
     .map(({ id, address }) => ({
       id,
       address,
-      isVoter: best.voters.includes(id) || best.votersOutgoing.includes(id),
+      isVoter: chosenLog.voters.includes(id) || chosenLog.votersOutgoing.includes(id),
       why: survey.failures.get(address) ?? `${address}: the node there is not this member`,
     }));
   const blockingError =
     checkQuorumLost(
       nodes.filter(({ isExcluded }) => isExcluded !== true),
-      best,
+      chosenLog,
     ) ??
-    checkExcluded(nodes) ??
+    checkNoCopiedDisks(nodes) ??
     checkLostAreDisconnected(survivors, lost) ??
     checkAddressesAndNames(survivors);
   if (blockingError !== null) return blockingError;
-  const source = survivors.reduce((a, b) => (b.log === best ? b : a));
+  const source = survivors.reduce((a, b) => (b.log === chosenLog ? b : a));
   const ignored = survey.nodes
     .filter((node) => !survivors.some(({ log }) => log === node.log))
     .map(({ log }) => log.id);
-  return { plan: createPlan(survivors, best, lost), survivors, source, lost, ignored };
+  return { plan: createPlan(survivors, chosenLog, lost), survivors, source, lost, ignored };
 }
 
 /**
@@ -107,7 +107,7 @@ function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | n
  * Leaves out nodes that were removed or never added, and members of a cluster that a restore or
  * recovery has superseded.
  */
-function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
+function currentMembers(nodes: readonly ReachedNode[]): ReachedNode[] {
   const memberIds = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
   const supersededOriginIds = new Set<string | null>(nodes.flatMap(({ log }) => log.replaces));
   return nodes.filter(
@@ -121,7 +121,7 @@ function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
  * bootstrap, restore or recovery that a node's data stems from.
  */
 export function checkSameCluster(reached: readonly ReachedNode[]): RecoveryError | null {
-  const nodes = currentNodes(reached);
+  const nodes = currentMembers(reached);
   const clusters = new Set(nodes.map(({ clusterId }) => clusterId));
   const origins = new Set(nodes.flatMap(({ log }) => log.origin ?? []));
   if (clusters.size <= 1 && origins.size <= 1) return null;
@@ -134,21 +134,24 @@ export function checkSameCluster(reached: readonly ReachedNode[]): RecoveryError
   );
 }
 
-function checkQuorumLost(nodes: readonly ReachedNode[], best: SurvivorLog): RecoveryError | null {
+function checkQuorumLost(
+  nodes: readonly ReachedNode[],
+  chosenLog: SurvivorLog,
+): RecoveryError | null {
   const leader = nodes.find(({ phase }) => phase === "leader");
-  const running = idsOf(nodes.filter((node) => !isSealed(node)));
-  if (leader !== undefined || isQuorum(best, running)) {
+  const unsealedIds = idsOf(nodes.filter((node) => !isSealed(node)));
+  if (leader !== undefined || isQuorum(chosenLog, unsealedIds)) {
     const why =
       leader === undefined
-        ? `${running.join(", ")} can elect a leader, once they reach each other and their logs are whole`
+        ? `${unsealedIds.join(", ")} can elect a leader, once they reach each other and their logs are whole`
         : `${leader.log.id} leads`;
     return new RecoveryError("quorum", "a quorum answers, so there is nothing to recover", [why]);
   }
-  const unreserved = idsOf(nodes.filter(({ phase }) => phase !== "reserved"));
-  if (!isQuorum(best, unreserved)) return null;
-  const sealed = unreserved.filter((id) => !running.includes(id));
+  const unreservedIds = idsOf(nodes.filter(({ phase }) => phase !== "reserved"));
+  if (!isQuorum(chosenLog, unreservedIds)) return null;
+  const sealed = unreservedIds.filter((id) => !unsealedIds.includes(id));
   return new RecoveryError("sealedQuorum", "a quorum answers again, so nothing needs to be lost", [
-    `${unreserved.join(", ")} are a majority, but an unfinished recovery has sealed ${sealed.join(", ")}`,
+    `${unreservedIds.join(", ")} are a majority, but an unfinished recovery has sealed ${sealed.join(", ")}`,
   ]);
 }
 
@@ -156,7 +159,7 @@ function checkQuorumLost(nodes: readonly ReachedNode[], best: SurvivorLog): Reco
  * Returns an error if some nodes, but not all, run on a cloned or rolled-back disk. Such a log may
  * have diverged, so a recovery uses it only if no other data is left.
  */
-function checkExcluded(nodes: readonly ReachedNode[]): RecoveryError | null {
+function checkNoCopiedDisks(nodes: readonly ReachedNode[]): RecoveryError | null {
   const excluded = nodes.filter(({ isExcluded }) => isExcluded === true);
   if (excluded.length === 0 || excluded.length === nodes.length) return null;
   return new RecoveryError(
@@ -208,7 +211,7 @@ function checkAddressesAndNames(survivors: readonly Survivor[]): RecoveryError |
 
 function createPlan(
   nodes: readonly Survivor[],
-  best: SurvivorLog,
+  chosenLog: SurvivorLog,
   lostMembers: readonly LostMember[],
 ): RecoveryPlan {
   const survivors = nodes.map(({ log }) => {
@@ -216,7 +219,7 @@ function createPlan(
     return { id, incarnation, lastLogIndex, lastLogTerm, name, address };
   });
   const lost = lostMembers.map(({ id }) => id);
-  const hash = createHash("sha256").update(JSON.stringify([survivors, lost, best.id]));
+  const hash = createHash("sha256").update(JSON.stringify([survivors, lost, chosenLog.id]));
   return { id: hash.digest("hex").slice(0, 12), survivors, lost };
 }
 

@@ -85,7 +85,7 @@ export function describeTransientFailure(
   address: string,
   failure: ErrorReply | ConnectionError,
 ): string {
-  const denied = (text: string): RecoveryError =>
+  const deniedError = (text: string): RecoveryError =>
     new RecoveryError("denied", `${address} refuses this command`, [text], failure);
   if (failure instanceof ConnectionError) {
     const { kind, message, refusal } = failure;
@@ -94,7 +94,7 @@ export function describeTransientFailure(
     }
     const isOtherCluster = refusal?.code === "wrongCluster" || refusal?.code === "otherHistory";
     if (kind === "helloRefused" && !isOtherCluster && refusal?.code !== "tooManyConnections") {
-      throw denied(message);
+      throw deniedError(message);
     }
     return message;
   }
@@ -103,5 +103,5 @@ export function describeTransientFailure(
   if (code === "conflict" || code === "invalid") {
     throw new RecoveryError("refused", message, [], failure);
   }
-  throw denied(`${address}: ${message}`);
+  throw deniedError(`${address}: ${message}`);
 }

@@ -18,17 +18,17 @@ const CHUNK_TIMEOUT_MS = 30_000;
  */
 export class SurvivorBackup {
   readonly #caller: NodeCaller;
-  readonly #source: PlannedSurvivor;
+  readonly #survivor: PlannedSurvivor;
 
   constructor(caller: NodeCaller, source: PlannedSurvivor) {
     this.#caller = { ...caller, timeoutMs: Math.max(caller.timeoutMs, CHUNK_TIMEOUT_MS) };
-    this.#source = source;
+    this.#survivor = source;
   }
 
   /**
    * Polls until the node has written the file, and returns the file's size.
-   * @param shouldKeepWaiting Gets the number of bytes that the node has processed so far. If it returns false,
-   * the wait fails.
+   * @param shouldKeepWaiting Gets the number of bytes that the node has processed so far. If it
+   * returns false, the wait fails.
    */
   async waitUntilWritten(shouldKeepWaiting: (workedBytes: number) => boolean): Promise<number> {
     for (;;) {
@@ -51,7 +51,7 @@ export class SurvivorBackup {
    * recovery plan.
    */
   async verify(sizeBytes: number, onProgress: (bytes: number) => void): Promise<BackupSummary> {
-    const { name, lastLogIndex, lastLogTerm } = this.#source;
+    const { name, lastLogIndex, lastLogTerm } = this.#survivor;
     const decoder = new BackupDecoder();
     try {
       for await (const chunk of this.#chunks(sizeBytes, onProgress)) decoder.write(chunk);
@@ -65,10 +65,10 @@ export class SurvivorBackup {
       );
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
-      const what = `the copy on ${name} is unusable: ${error.message}`;
+      const message = `the copy on ${name} is unusable: ${error.message}`;
       const remedy =
         "delete copy.backup under recovery/ in its data directory, to have it rewritten";
-      throw new RecoveryError("refused", what, [remedy], error);
+      throw new RecoveryError("refused", message, [remedy], error);
     }
   }
 
@@ -76,7 +76,7 @@ export class SurvivorBackup {
    * Yields the store snapshot that the file contains, so that the caller can write an identical
    * backup file. This reads and verifies the file again.
    */
-  async *content(
+  async *readSnapshotChunks(
     sizeBytes: number,
     onProgress: (bytes: number) => void,
   ): AsyncIterable<Uint8Array> {
@@ -105,7 +105,7 @@ export class SurvivorBackup {
   }
 
   async #requestChunk(offset: number): Promise<CopyReply> {
-    const { address } = this.#source;
+    const { address } = this.#survivor;
     const answer = await askNode(this.#caller, address, { type: "ReadCopy", requestId: 1, offset });
     const reply = answer instanceof ConnectionError ? answer : answer.reply;
     if ("type" in reply && reply.type === "CopyReply") return reply;
@@ -113,6 +113,8 @@ export class SurvivorBackup {
   }
 
   #unreachableError(why: string): RecoveryError {
-    return new RecoveryError("unreachable", `cannot read the data of ${this.#source.name}`, [why]);
+    return new RecoveryError("unreachable", `cannot read the data of ${this.#survivor.name}`, [
+      why,
+    ]);
   }
 }

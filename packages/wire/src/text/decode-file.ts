@@ -6,7 +6,7 @@ const BYTE_ORDER_MARKS = [
   { encoding: "utf-16be", mark: [0xfe, 0xff] },
 ] as const;
 
-const MARK_MAX_BYTES = 3;
+const BOM_MAX_BYTES = 3;
 const LINE_END = /\r\n?|\n/u;
 
 /** The bytes are not valid text in the detected encoding. */
@@ -16,8 +16,10 @@ export class EncodingError extends QuorateError {
 }
 
 function detectEncoding(bytes: Uint8Array): string {
-  const marked = BYTE_ORDER_MARKS.find(({ mark }) => mark.every((byte, at) => bytes[at] === byte));
-  return marked?.encoding ?? "utf-8";
+  const matchingBom = BYTE_ORDER_MARKS.find(({ mark }) =>
+    mark.every((byte, at) => bytes[at] === byte),
+  );
+  return matchingBom?.encoding ?? "utf-8";
 }
 
 /**
@@ -37,13 +39,13 @@ export function decodeFile(bytes: Uint8Array): string | null {
  * Streams the lines of a file, decoded as by {@link decodeFile}, without their terminators: LF, CR
  * LF or CR. Other Unicode line separators are kept, because JSON strings may contain them.
  *
- * @param lineMax Maximum characters per line. Without it, input with no newlines could exhaust
+ * @param maxLineLength Maximum characters per line. Without it, input with no newlines could exhaust
  * memory.
  * @throws EncodingError that names the line.
  */
 export async function* decodeLines(
   chunks: AsyncIterable<Uint8Array | string>,
-  lineMax: number = Infinity,
+  maxLineLength: number = Infinity,
 ): AsyncGenerator<string> {
   const decoder = new ChunkDecoder();
   let partialLine = "";
@@ -58,7 +60,7 @@ export async function* decodeLines(
     // be copied once per chunk.
     if (!/[\r\n]/u.test(text)) {
       partialLine += text;
-      if (partialLine.length > lineMax) throw decoder.tooLongError(lineMax);
+      if (partialLine.length > maxLineLength) throw decoder.tooLongError(maxLineLength);
       continue;
     }
     const lines = (partialLine + text).split(LINE_END);
@@ -74,13 +76,13 @@ class ChunkDecoder {
   /** The first bytes, buffered until there are enough to detect the encoding. */
   #prefix: Uint8Array | null = new Uint8Array(0);
   #decoder: TextDecoder = new TextDecoder();
-  #line = 1;
+  #lineNumber = 1;
 
   decode(bytes: Uint8Array): string {
     if (this.#prefix === null) return this.#decode(bytes, true);
     const prefix = Buffer.concat([this.#prefix, bytes]);
     this.#prefix = prefix;
-    return prefix.length < MARK_MAX_BYTES ? "" : this.#decodePrefix(prefix, true);
+    return prefix.length < BOM_MAX_BYTES ? "" : this.#decodePrefix(prefix, true);
   }
 
   end(): string {
@@ -89,8 +91,8 @@ class ChunkDecoder {
       : this.#decodePrefix(this.#prefix, false);
   }
 
-  tooLongError(lineMax: number): EncodingError {
-    const message = `line ${this.#line} has more than ${lineMax} characters: is this a text file?`;
+  tooLongError(maxLineLength: number): EncodingError {
+    const message = `line ${this.#lineNumber} has more than ${maxLineLength} characters: is this a text file?`;
     return new EncodingError(message);
   }
 
@@ -103,14 +105,14 @@ class ChunkDecoder {
   #decode(bytes: Uint8Array, stream: boolean): string {
     try {
       const text = this.#decoder.decode(bytes, { stream });
-      this.#line += countLineEnds(text);
+      this.#lineNumber += countLineEnds(text);
       return text;
     } catch (cause) {
       if (!(cause instanceof TypeError)) throw cause;
       const [validText = ""] = new TextDecoder(this.#decoder.encoding)
         .decode(bytes)
         .split("\ufffd", 1);
-      const line = this.#line + countLineEnds(validText);
+      const line = this.#lineNumber + countLineEnds(validText);
       throw new EncodingError(`line ${line} is not UTF-8 text: save the file as UTF-8`, { cause });
     }
   }

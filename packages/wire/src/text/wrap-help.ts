@@ -6,12 +6,12 @@ const COLUMNS = 80;
 const DESCRIPTION_MIN_COLUMNS = 28;
 
 /** An indented label, a gap, and its description. */
-const ROW = /^( +\S.*? {2,})(\S.*)$/u;
+const LABELED_ROW_PATTERN = /^( +\S.*? {2,})(\S.*)$/u;
 /**
  * Matches the heading of a block of example commands. There, each description goes below its
  * command, so that the command's whole line can be pasted into a shell.
  */
-const EXAMPLES = /^Examples:$/mu;
+const EXAMPLES_HEADING_PATTERN = /^Examples:$/mu;
 
 /**
  * Wraps help text to 80 columns: prose, indented rows of a label and its description, and indented
@@ -22,7 +22,9 @@ export function wrapHelp(text: string): string {
   return text
     .split("\n\n")
     .map((block) =>
-      block.split("\n").every(fits) && !EXAMPLES.test(block) ? block : wrapBlock(block),
+      block.split("\n").every(fits) && !EXAMPLES_HEADING_PATTERN.test(block)
+        ? block
+        : wrapBlock(block),
     )
     .join("\n\n");
 }
@@ -36,21 +38,22 @@ function wrapBlock(block: string): string {
   // wrapped anew.
   const lines = block.replaceAll(/(?<=^\S.*[^.:\n])\n(?=\S)/gmu, " ").split("\n");
   const isDescriptionBelow =
-    EXAMPLES.test(block) ||
+    EXAMPLES_HEADING_PATTERN.test(block) ||
     lines.some(
       (line) =>
-        !fits(line) && (ROW.exec(line)?.[1]?.length ?? 0) > COLUMNS - DESCRIPTION_MIN_COLUMNS,
+        !fits(line) &&
+        (LABELED_ROW_PATTERN.exec(line)?.[1]?.length ?? 0) > COLUMNS - DESCRIPTION_MIN_COLUMNS,
     );
   return lines.map((line) => wrapLine(line, isDescriptionBelow)).join("\n");
 }
 
 function wrapLine(line: string, isDescriptionBelow: boolean): string {
   const indent = " ".repeat(line.length - line.trimStart().length);
-  const [, label, description = ""] = ROW.exec(line) ?? [];
+  const [, label, description = ""] = LABELED_ROW_PATTERN.exec(line) ?? [];
   if (label !== undefined) {
     if (!isDescriptionBelow) return wrapWords(label, description, " ".repeat(label.length));
-    const below = `${indent}    `;
-    return `${wrapLine(label.trimEnd(), false)}\n${wrapWords(below, description, below)}`;
+    const descriptionIndent = `${indent}    `;
+    return `${wrapLine(label.trimEnd(), false)}\n${wrapWords(descriptionIndent, description, descriptionIndent)}`;
   }
   if (fits(line)) return line;
   return indent === ""
@@ -58,13 +61,18 @@ function wrapLine(line: string, isDescriptionBelow: boolean): string {
     : wrapWords(indent, line.trim(), `${indent}  `, " \\");
 }
 
-/** Breaks `text` at spaces outside quotes. Each line but the last ends with `ending`. */
-function wrapWords(start: string, text: string, indent: string, ending = ""): string {
+/** Breaks `text` at spaces outside quotes. Each line but the last ends with `continuationSuffix`. */
+function wrapWords(
+  firstLinePrefix: string,
+  text: string,
+  indent: string,
+  continuationSuffix = "",
+): string {
   const [first = "", ...words] = text.match(/(?:"[^"]*"|(?<!\S)'[^']*'|\S)+/gu) ?? [];
-  let [wrapped, line] = ["", start + first];
+  let [wrapped, line] = ["", firstLinePrefix + first];
   for (const word of words) {
-    if (fits(`${line} ${word}${ending}`)) line += ` ${word}`;
-    else [wrapped, line] = [`${wrapped}${line}${ending}\n`, indent + word];
+    if (fits(`${line} ${word}${continuationSuffix}`)) line += ` ${word}`;
+    else [wrapped, line] = [`${wrapped}${line}${continuationSuffix}\n`, indent + word];
   }
   return wrapped + line;
 }

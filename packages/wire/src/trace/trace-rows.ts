@@ -21,7 +21,7 @@ export const END = undefined;
  * Kinds of rows that record the effects of the preceding input. A `dice` row holds a random number
  * that the core drew.
  */
-const EFFECTS: ReadonlySet<unknown> = new Set([
+const EFFECT_ROW_KINDS: ReadonlySet<unknown> = new Set([
   "dice",
   "result",
   "send",
@@ -33,7 +33,7 @@ const EFFECTS: ReadonlySet<unknown> = new Set([
 ]);
 
 export function isEffect(kind: unknown): boolean {
-  return EFFECTS.has(kind);
+  return EFFECT_ROW_KINDS.has(kind);
 }
 
 export function rowsOf(cells: Cells): Row[] {
@@ -61,13 +61,13 @@ let zeros = new Uint8Array(0);
  * Zero-filled placeholder arrays, cached by length. Short ones are shared, because each typed-array
  * view takes more memory than the log entry that holds it.
  */
-const blanks = Array.from<Uint8Array | undefined>({ length: 4096 });
+const placeholdersByLength = Array.from<Uint8Array | undefined>({ length: 4096 });
 
 /** A placeholder for bytes of which the trace has only the length. */
 export function blankBytes(length: number): Uint8Array {
   if (length > zeros.length) zeros = new Uint8Array(2 * length);
-  if (length >= blanks.length) return zeros.subarray(0, length);
-  return (blanks[length] ??= zeros.subarray(0, length));
+  if (length >= placeholdersByLength.length) return zeros.subarray(0, length);
+  return (placeholdersByLength[length] ??= zeros.subarray(0, length));
 }
 
 export function entryOf(index: number, term: number, content: number | string): LogEntry {

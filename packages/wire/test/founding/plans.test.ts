@@ -29,7 +29,12 @@ function init(...nodes: SurveyedNode[]): InitStep {
 
 function restore(...nodes: SurveyedNode[]): InitStep {
   const backup = { id: "abc", sizeBytes: 1, isNewest: true, header: { origin: "saved", keys: 1 } };
-  const goal = { backup, revision: 1, mustMatchConfig: true, hasReserved: true } as RestoreGoal;
+  const goal = {
+    backup,
+    revision: 1,
+    mustMatchConfig: true,
+    hasReservedNodes: true,
+  } as RestoreGoal;
   return nextRestoreStep({ members, nodes, unreachable: new Map() }, goal);
 }
 

@@ -36,7 +36,7 @@ test("a closing listener rejects a connection whose TLS handshake completes afte
   const closed = server.listener.close();
   await late();
   assert.equal(server.accepted.length, 1);
-  const { connection } = server.first();
+  const { connection } = server.firstAccepted();
   connection.destroy(new ConnectionError("closed", "n2", { message: "the test is over" }));
   await closed;
 });

@@ -36,7 +36,7 @@ test("Connection: carries messages both ways, in order, small and large mixed", 
 
   for (const message of sent) connection.send(message);
 
-  const entry = server.first();
+  const entry = server.firstAccepted();
   const received = await entry.recorder.waitForMessages(sent.length);
   assert.deepEqual(
     requestIds(received),
@@ -52,13 +52,13 @@ test("Connection: exposes the remote side's handshake message and address", asyn
   const { connection } = await connectTo(t, server.address);
   assert.equal(connection.remoteHello.from, "n7");
   assert.equal(connection.remoteAddress, server.address);
-  assert.equal(server.first().connection.remoteHello.from, "tester");
+  assert.equal(server.firstAccepted().connection.remoteHello.from, "tester");
 });
 
 test("Connection: messages sent in one event loop iteration arrive in one read", async (t) => {
   const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
-  const entry = server.first();
+  const entry = server.firstAccepted();
   const batchesBefore = entry.recorder.batchCount;
   for (let id = 1; id <= 20; id += 1) connection.send(put(id));
   assert.ok(connection.queuedBytes > 0, "nothing is written before the turn ends");
@@ -101,7 +101,7 @@ test("Connection: close delivers the messages already sent, and notifies each si
   connection.close();
   connection.send(put(51));
 
-  const entry = server.first();
+  const entry = server.firstAccepted();
   assert.equal(await recorder.closed, null);
   assert.equal((await entry.recorder.closed)?.kind, "closed");
   assert.equal(entry.recorder.messages.length, 50);
@@ -115,8 +115,8 @@ test("Connection: close completes without a timeout even while reading is paused
   const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address, { stack });
   connection.pauseReading();
-  server.first().connection.send(put(1, 100_000));
-  server.first().connection.flush();
+  server.firstAccepted().connection.send(put(1, 100_000));
+  server.firstAccepted().connection.flush();
 
   connection.close();
 
@@ -143,7 +143,7 @@ test("Connection: a reset by the peer is reported through onClose, and later cal
 test("Connection: pauseReading holds back messages until resumeReading", async (t) => {
   const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
-  const entry = server.first();
+  const entry = server.firstAccepted();
   entry.connection.pauseReading();
   for (let id = 1; id <= 3; id += 1) connection.send(put(id));
   connection.flush();
@@ -194,7 +194,7 @@ test("Connection: destroy discards the send queue", async (t) => {
   const server = await startHost(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   connection.pauseReading();
-  const { connection: writer, recorder: written } = server.first();
+  const { connection: writer, recorder: written } = server.firstAccepted();
   for (let id = 1; id <= 32; id += 1) writer.send(put(id, 1024 * 1024));
   assert.ok(writer.queuedBytes > 0);
   writer.destroy(new ConnectionError("overflow", writer.remoteAddress, { message: "let go" }));
@@ -250,7 +250,7 @@ test("Connection: a second handshake message closes the connection with a protoc
   const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   connection.send(helloFrom("again"));
-  assert.equal((await server.first().recorder.closed)?.kind, "protocol");
+  assert.equal((await server.firstAccepted().recorder.closed)?.kind, "protocol");
   assert.equal((await recorder.closed)?.kind, "closed");
 });
 
@@ -260,7 +260,7 @@ test("NetworkStack: onViolation is called for a protocol error, but not for a no
   const server = await startHost(t, { stack });
   const first = await connectTo(t, server.address);
   first.connection.close();
-  await server.first().recorder.closed;
+  await server.firstAccepted().recorder.closed;
   assert.deepEqual(heard, []);
   const { connection } = await connectTo(t, server.address);
   const accepted = server.accepted[1];
@@ -321,7 +321,7 @@ test("Keep-alive: a peer that has paused reading is not timed out", async (t) =>
     keepAlive: { intervalMs: 50, silenceMs: 1000 },
     stack,
   });
-  const { connection: busy } = server.first();
+  const { connection: busy } = server.firstAccepted();
   busy.pauseReading();
   // Its Pings are not read, and nothing else is sent to it.
   await Promise.race([recorder.closed, elapse(stack, 1800)]);
@@ -336,7 +336,7 @@ test("Keep-alive: a peer that has paused reading is not timed out even when data
     stack,
     queueMaxBytes: Infinity,
   });
-  const { connection: busy } = server.first();
+  const { connection: busy } = server.firstAccepted();
   busy.pauseReading();
   // More than the system takes.
   for (let id = 1; id <= 32; id += 1) connection.send(put(id, 1024 * 1024));
@@ -365,7 +365,7 @@ test("Keep-alive: after a link failure drops a Ping or Pong, both sides resume p
   const keepAlive = { intervalMs: 10, silenceMs: 60_000 };
   const server = await startHost(t, { keepAlive });
   const { connection } = await connectTo(t, server.address, { keepAlive });
-  const ends = [connection, server.first().connection];
+  const ends = [connection, server.firstAccepted().connection];
   for (const lost of [
     { sending: true, receiving: false },
     { sending: false, receiving: true },
@@ -416,7 +416,7 @@ test("Connection: onDrain is called once when a backed-up send queue has emptied
 test("Connection: reading resumes after a send backlog clears, even while small messages are still being sent", async (t) => {
   const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
-  const { connection: sending, recorder } = server.first();
+  const { connection: sending, recorder } = server.firstAccepted();
   for (let id = 0; id < 40; id += 1) sending.send(put(id, 100_000));
   assert.ok(sending.queuedBytes > 2_000_000, "over the limit above which it does not read");
   let isOver = false;
@@ -434,7 +434,7 @@ test("Connection: reading resumes after a send backlog clears, even while small 
 test("Connection: keeps reading after it sends a large frame, even if the socket emits no 'drain' event", async (t) => {
   const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
-  const { connection: answering, recorder: asked } = server.first();
+  const { connection: answering, recorder: asked } = server.firstAccepted();
   const overhead = encodeFrame(put(1, 100_000)).length - 4 - 100_000;
   const mebibyte = 1024 * 1024;
   let questions = 0;
@@ -458,7 +458,7 @@ test("Connection: a large zero-copy message arrives intact and in order", async 
   connection.send(put(1));
   const frameBytes = connection.sendShared({ ...put(2), value });
   connection.send(put(3));
-  const received = await server.first().recorder.waitForMessages(3);
+  const received = await server.firstAccepted().recorder.waitForMessages(3);
   assert.deepEqual(requestIds(received), [1, 2, 3]);
   const large = received[1];
   assert.ok(large?.type === "Put");

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { HelloRefused } from "@quorate/wire";
 import { encodeFrame, HELLO_BODY_MAX_BYTES, PROTOCOL_VERSION } from "@quorate/wire";
 import { ConnectionError, dial, type DialOptions, listen, ListenError } from "@quorate/wire/net";
-import { GENEROUS_MS, ManualTime, steppedStack } from "../../../testkit/src/manual-time.ts";
+import { GENEROUS_TIMEOUT_MS, ManualTime, steppedStack } from "../../../testkit/src/manual-time.ts";
 import {
   connectTo,
   helloFrom,
@@ -23,7 +23,7 @@ async function failureOf(address: string, options: Partial<DialOptions> = {}) {
   const { connected } = dial({
     address,
     hello: helloFrom("tester"),
-    connectTimeoutMs: GENEROUS_MS,
+    connectTimeoutMs: GENEROUS_TIMEOUT_MS,
     handlers,
     ...options,
   });
@@ -89,7 +89,12 @@ test("dial: fails with `protocol` if the server has the wrong node id, cluster i
 test("dial: cancel aborts the attempt, and a second cancel does nothing", async (t) => {
   const { address } = await rawServer(t, (socket) => socket.resume());
   const hello = helloFrom("tester");
-  const dialing = dial({ address, hello, connectTimeoutMs: GENEROUS_MS, handlers: new Recorder() });
+  const dialing = dial({
+    address,
+    hello,
+    connectTimeoutMs: GENEROUS_TIMEOUT_MS,
+    handlers: new Recorder(),
+  });
   dialing.cancel();
   await assert.rejects(dialing.connected, { name: "ConnectionError", kind: "closed" });
   dialing.cancel();
@@ -212,7 +217,7 @@ test("listen: at the connection limit, new connections get a 'tooManyConnections
   const error = await failureOf(server.address);
   assert.equal(error.refusal?.code, "tooManyConnections");
 
-  const gone = server.first().recorder.closed;
+  const gone = server.firstAccepted().recorder.closed;
   first.connection.close();
   await gone;
   await connectTo(t, server.address);

@@ -132,7 +132,7 @@ test("TLS: both sides learn the identity in the other's certificate", async (t) 
     validFromMs,
     expiresAtMs,
   };
-  assert.deepEqual(server.first().connection.remoteIdentity, identity);
+  assert.deepEqual(server.firstAccepted().connection.remoteIdentity, identity);
   assert.deepEqual(accept.mock.calls[0]?.arguments.slice(2), [identity, true]);
   assert.deepEqual([connection.isEncrypted, connection.remoteIdentity?.name], [true, "n1"]);
   await connectTo(t, server.address, { security: setupOf(ADMIN) });
@@ -178,7 +178,7 @@ test("TLS: with an external CA, a certificate's CN identifies a user and never a
   const security = setupOf(await crafted("n2", null));
   await failureOf(t, server.address, { security, hello: peerHello("n2") });
   await connectTo(t, server.address, { security });
-  const { kind, name, clusterId } = server.first().connection.remoteIdentity ?? {};
+  const { kind, name, clusterId } = server.firstAccepted().connection.remoteIdentity ?? {};
   assert.deepEqual([kind, name, clusterId], ["user", "n2", "c1"]);
 });
 
@@ -232,7 +232,7 @@ test("TLS: a renewed certificate is used for new connections, and open connectio
   const next = await connectTo(t, server.address, { security: setupOf(N2) });
   assert.equal(next.connection.remoteIdentity?.serial, renewed.record.serial);
   connection.send({ type: "Status", requestId: 5 });
-  await server.first().recorder.waitForMessages(1);
+  await server.firstAccepted().recorder.waitForMessages(1);
 });
 
 test("TLS: disallowed plaintext is refused with an error code that release 0.1 understands", async (t) => {
@@ -302,7 +302,7 @@ test("TLS: frames sent in one event loop iteration share a TLS record", async (t
       session: null,
     });
   }
-  await server.first().recorder.waitForMessages(20);
+  await server.firstAccepted().recorder.waitForMessages(20);
   // A Pong may have a record of its own.
   assert.ok(recordsIn(Buffer.concat(sent)) - before <= 2);
 });

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 
 import { ConnectionError, dial } from "@quorate/wire/net";
-import { GENEROUS_MS, steppedStack } from "../../../testkit/src/manual-time.ts";
+import { GENEROUS_TIMEOUT_MS, steppedStack } from "../../../testkit/src/manual-time.ts";
 import { connectTo, helloFrom, startHost, Recorder } from "../../../testkit/src/peers.ts";
 
 const CIPHERS = { ciphers: "PSK", minVersion: "TLSv1.2", maxVersion: "TLSv1.2" } as const;
@@ -24,7 +24,7 @@ test("TLS: the protocol handshake and later messages are delivered over an encry
   const server = await startHost(t, { tls: key.server });
   const { connection } = await connectTo(t, server.address, { tls: key.client });
   connection.send({ type: "Status", requestId: 5 });
-  assert.deepEqual(await server.first().recorder.waitForMessages(1), [
+  assert.deepEqual(await server.firstAccepted().recorder.waitForMessages(1), [
     { type: "Status", requestId: 5 },
   ]);
 });
@@ -40,7 +40,7 @@ test("TLS: a wrong pre-shared key or a plaintext dial fails cleanly on both side
     const { connected } = dial({
       address: server.address,
       hello: helloFrom("tester"),
-      connectTimeoutMs: GENEROUS_MS,
+      connectTimeoutMs: GENEROUS_TIMEOUT_MS,
       handlers: new Recorder(),
       ...tls,
     });

@@ -125,7 +125,7 @@ test("unauthenticated sockets: once a client logs in, it no longer counts toward
   const open = (): ReturnType<typeof connectTo> =>
     connectTo(t, server.address, { security: setupOf(NO_CERTIFICATE) });
   const [user, idle] = [await open(), await open()];
-  loggedIn.add(server.first().connection);
+  loggedIn.add(server.firstAccepted().connection);
   await open();
   // The others may be about to log in, so the newest one goes.
   await assert.rejects(open());

@@ -5,7 +5,7 @@ import { lineageName } from "@quorate/wire/backup";
 import { isTargetFailure } from "../target.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
-import { lastFork } from "./lineage-listing.ts";
+import { lastForkNumber } from "./lineage-listing.ts";
 import { type StopSignals, writeLineage } from "./lineage-writer.ts";
 import { retry } from "./retry.ts";
 
@@ -32,11 +32,11 @@ const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
 export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
   const signal = signals.stop;
   let divergedLineage: { readonly origin: OriginId; readonly fork: number } | null = null;
-  for (let isFirst = true; ; isFirst = false) {
-    const [firstReply, origin] = await readOrigin(ports, isFirst, signal);
+  for (let isStartup = true; ; isStartup = false) {
+    const [firstReply, origin] = await waitForOrigin(ports, isStartup, signal);
     const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
     const lastStoredFork = await retry(ports, { what: "open the archive", signal, isFinal }, () =>
-      lastFork(ports.target, firstReply.clusterId, origin),
+      lastForkNumber(ports.target, firstReply.clusterId, origin),
     );
     const fork: number = Math.max(
       lastStoredFork,
@@ -44,10 +44,10 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
     );
     const lastReply = await writeLineage(
       ports,
-      { first: firstReply, name: lineageName(origin, fork) },
+      { firstReply: firstReply, name: lineageName(origin, fork) },
       signals,
     );
-    requireNoApplication(lastReply);
+    rejectEmbeddedApplication(lastReply);
     divergedLineage = lastReply.origin === origin ? { origin, fork } : null;
     const why =
       divergedLineage === null
@@ -57,19 +57,19 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
   }
 }
 
-function readOrigin(
+function waitForOrigin(
   ports: ArchiverPorts,
-  isFirst: boolean,
+  isStartup: boolean,
   signal: AbortSignal,
 ): Promise<[ReadEntriesReply, OriginId]> {
   const isFinal = (error: Error): boolean =>
-    isFirst && error instanceof RequestError && FATAL_AT_STARTUP.has(error.code);
+    isStartup && error instanceof RequestError && FATAL_AT_STARTUP.has(error.code);
   return retry(
     ports,
     { what: "read from the cluster", signal, pauseMaxMs: 500, isFinal },
     async () => {
       const reply = await ports.source.read(null, signal);
-      requireNoApplication(reply);
+      rejectEmbeddedApplication(reply);
       if (reply.origin !== null) return [reply, reply.origin];
       const message = "its lineage has no origin until all members have been up at the same time";
       throw new RequestError("notReady", "notApplied", { message });
@@ -77,7 +77,7 @@ function readOrigin(
   );
 }
 
-function requireNoApplication({ clusterId, hasApplication }: ReadEntriesReply): void {
+function rejectEmbeddedApplication({ clusterId, hasApplication }: ReadEntriesReply): void {
   if (!hasApplication) return;
   throw new CommandError("failed", `${clusterId} embeds an application, so it cannot be archived`, {
     why: ["a restore replays the archived commands offline, without the application's code"],

@@ -33,7 +33,7 @@ const LEADER_SEARCH_PAUSE_MS = 5000;
  * only if both replies have the same `origin`, which is the cluster's unique id.
  */
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
-  let extraMs = 0;
+  let extraTimeoutMs = 0;
   const readFromLeader = leaderReader(client);
   let endpointProbes: Promise<unknown> | undefined;
   return {
@@ -42,23 +42,25 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       // another cluster. The client checks this by itself too, but waits only briefly for a slow
       // endpoint.
       endpointProbes ??= Promise.allSettled(
-        client.endpoints.map((one) =>
-          client.status(one, { signal, timeoutMs: SINGLE_NODE_TIMEOUT_MS }),
+        client.endpoints.map((endpoint) =>
+          client.status(endpoint, { signal, timeoutMs: SINGLE_NODE_TIMEOUT_MS }),
         ),
       );
       await endpointProbes;
-      const limits = { signal, timeoutMs: timeoutMs + extraMs };
-      const reply = await readEntries(client, after, limits).catch((error: unknown) => {
-        if (error instanceof RequestError && error.code === "timeout") extraMs = SLOW_LINK_EXTRA_MS;
+      const requestOptions = { signal, timeoutMs: timeoutMs + extraTimeoutMs };
+      const reply = await readEntries(client, after, requestOptions).catch((error: unknown) => {
+        if (error instanceof RequestError && error.code === "timeout") {
+          extraTimeoutMs = SLOW_LINK_EXTRA_MS;
+        }
         throw error;
       });
-      if (reply.records.length < SMALL_REPLY_BYTES) extraMs = 0;
+      if (reply.records.length < SMALL_REPLY_BYTES) extraTimeoutMs = 0;
       if (!reply.isCompacted) {
         // The archiver needs the leader's current time, because entries are timestamped by the
         // leader's clock. A follower that has no new entries cannot supply that time, so ask the
         // leader.
-        const lacksTime = reply.summary?.isLeader === false && reply.records.length === 0;
-        const leaderReply = lacksTime ? await readFromLeader(after, signal) : null;
+        const lacksLeaderTime = reply.summary?.isLeader === false && reply.records.length === 0;
+        const leaderReply = lacksLeaderTime ? await readFromLeader(after, signal) : null;
         return leaderReply?.origin === reply.origin && !leaderReply.isCompacted
           ? leaderReply
           : reply;
@@ -105,24 +107,26 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
 function leaderReader(
   client: QuorateClient,
 ): (...request: Parameters<ArchiveSource["read"]>) => Promise<ReadEntriesReply | null> {
-  let leader: string | null = null;
+  let leaderEndpoint: string | null = null;
   let nextSearchAtMs = 0;
   return async (after, signal) => {
     if (performance.now() < nextSearchAtMs) return null;
-    const replies = (leader === null ? client.endpoints : [leader]).map(async (endpoint) => {
-      const reply = await readEntries(client, after, {
-        endpoint,
-        signal,
-        timeoutMs: SINGLE_NODE_TIMEOUT_MS,
-      });
-      if (reply.summary?.isLeader !== true) throw new Error(`${endpoint} does not lead`);
-      return { endpoint, reply };
-    });
+    const replies = (leaderEndpoint === null ? client.endpoints : [leaderEndpoint]).map(
+      async (endpoint) => {
+        const reply = await readEntries(client, after, {
+          endpoint,
+          signal,
+          timeoutMs: SINGLE_NODE_TIMEOUT_MS,
+        });
+        if (reply.summary?.isLeader !== true) throw new Error(`${endpoint} does not lead`);
+        return { endpoint, reply };
+      },
+    );
     const found = await Promise.any(replies).catch(() => null);
-    if (found === null && leader === null) {
+    if (found === null && leaderEndpoint === null) {
       nextSearchAtMs = performance.now() + LEADER_SEARCH_PAUSE_MS;
     }
-    leader = found?.endpoint ?? null;
+    leaderEndpoint = found?.endpoint ?? null;
     return found?.reply ?? null;
   };
 }

@@ -13,15 +13,15 @@ import type { WriterClaim } from "./writer-claim.ts";
  * A new full backup is due when the log archived since the last backup is larger than both that
  * backup and this minimum. A restore replays this much in seconds.
  */
-const CHANGES_MIN_BYTES = 64 * 1024 * 1024;
+const LOG_PER_BACKUP_MIN_BYTES = 64 * 1024 * 1024;
 /**
  * A full backup is taken after this many log segments, because a restore needs one request per
  * segment.
  */
-const SEGMENTS_MAX = 10_000;
-const AGE_MAX_MS = 86_400_000;
-const CHECK_EVERY_MS = 100;
-const RECHECK_PAUSE_MS = 500;
+const SEGMENTS_PER_BACKUP_MAX = 10_000;
+const BACKUP_AGE_MAX_MS = 86_400_000;
+const BACKUP_DUE_POLL_MS = 100;
+const SUSPECTED_LOSS_POLL_MS = 500;
 
 /**
  * Decides when to take a full backup of one lineage, and takes it. A lineage is one unbroken
@@ -94,7 +94,7 @@ export class FullBackups {
   /** Lists the archive again, to detect deleted objects and a truncated full backup. */
   async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
     const { target, log } = this.#ports;
-    const [full, lastWrittenIndex] = [this.#newestBackup, this.#lastSegmentIndex];
+    const [backup, lastWrittenIndex] = [this.#newestBackup, this.#lastSegmentIndex];
     const { fullBackups, gaplessAfterIndex, lastSegment } = await listLineage(
       target,
       this.#folder,
@@ -103,16 +103,16 @@ export class FullBackups {
     this.recordGapThrough(
       (lastSegment?.index ?? 0) < lastWrittenIndex ? lastWrittenIndex : gaplessAfterIndex,
     );
-    const listed = fullBackups.find(({ name }) => name === full?.name);
-    if (full === null || listed?.sizeBytes === full.sizeBytes) return;
-    log("warning", `${target.location}/${full.name} is missing or damaged`);
-    this.#forget(full);
+    const listedBackup = fullBackups.find(({ name }) => name === backup?.name);
+    if (backup === null || listedBackup?.sizeBytes === backup.sizeBytes) return;
+    log("warning", `${target.location}/${backup.name} is missing or damaged`);
+    this.#forgetBackup(backup);
   }
 
   /** Verifies a full backup's checksums. If the newest backup is damaged, a new one will be taken. */
-  async verify(full: ArchivePart, signal: AbortSignal): Promise<boolean> {
-    const isGood = await isIntact(this.#ports, full, signal);
-    if (!isGood) this.#forget(full);
+  async verify(backup: ArchivePart, signal: AbortSignal): Promise<boolean> {
+    const isGood = await isIntact(this.#ports, backup, signal);
+    if (!isGood) this.#forgetBackup(backup);
     return isGood;
   }
 
@@ -120,7 +120,7 @@ export class FullBackups {
    * Verifies the full backup left by the previous archiver. Then rechecks the archive whenever
    * objects may have been lost.
    */
-  async monitor(signal: AbortSignal): Promise<never> {
+  async monitorForLosses(signal: AbortSignal): Promise<never> {
     const { clock, progress } = this.#ports;
     if (this.baseBackup !== null) await this.verify(this.baseBackup, signal);
     for (;;) {
@@ -131,11 +131,11 @@ export class FullBackups {
           this.#suspectedLossesAtLastCheck = suspectedLosses;
         });
       }
-      await clock.sleep(RECHECK_PAUSE_MS, signal);
+      await clock.sleep(SUSPECTED_LOSS_POLL_MS, signal);
     }
   }
 
-  #forget({ name }: ArchivePart): void {
+  #forgetBackup({ name }: ArchivePart): void {
     if (this.#newestBackup?.name !== name) return;
     this.#newestBackup = null;
     const { clock, progress } = this.#ports;
@@ -144,7 +144,7 @@ export class FullBackups {
   }
 
   async run(
-    dependencies: { logReader: LogReader; claim: WriterClaim; first: ReadEntriesReply },
+    dependencies: { logReader: LogReader; claim: WriterClaim; firstReply: ReadEntriesReply },
     signal: AbortSignal,
   ): Promise<never> {
     for (;;) {
@@ -154,7 +154,7 @@ export class FullBackups {
         const options = { what: "take a full backup", signal, pauseMaxMs: 60_000 };
         await retry(this.#ports, options, () => this.#takeBackup(dependencies, signal));
       }
-      await this.#ports.clock.sleep(CHECK_EVERY_MS, signal);
+      await this.#ports.clock.sleep(BACKUP_DUE_POLL_MS, signal);
     }
   }
 
@@ -163,27 +163,31 @@ export class FullBackups {
     const { segments, bytes } = this.#logSinceBackup;
     if (newest === null) return "this lineage has no intact one";
     if (this.baseBackup === null) return "changes since the last one are missing";
-    if (bytes > Math.max(newest.sizeBytes, CHANGES_MIN_BYTES) || segments >= SEGMENTS_MAX) {
+    if (
+      bytes > Math.max(newest.sizeBytes, LOG_PER_BACKUP_MIN_BYTES) ||
+      segments >= SEGMENTS_PER_BACKUP_MAX
+    ) {
       return "there are many changes since the last one";
     }
     const { clock, retentionMs } = this.#ports;
-    const isOld = clock.nowMs() - this.#newestBackupAtMs >= Math.min(AGE_MAX_MS, retentionMs);
+    const isOld =
+      clock.nowMs() - this.#newestBackupAtMs >= Math.min(BACKUP_AGE_MAX_MS, retentionMs);
     return isOld && this.#lastSegmentIndex > newest.index ? "the last one is old" : null;
   }
 
   #takeBackup(
-    { logReader, claim, first }: Parameters<FullBackups["run"]>[0],
+    { logReader, claim, firstReply }: Parameters<FullBackups["run"]>[0],
     signal: AbortSignal,
   ): Promise<void> {
     const { source, target, log, progress, clock } = this.#ports;
     const beganAtMs = clock.nowMs();
-    const changesAtStart = { ...this.#logSinceBackup };
+    const logSinceBackupAtStart = { ...this.#logSinceBackup };
     return source.withBackup(signal, async ({ header, sizeBytes }, file) => {
       // The backup's header alone cannot show whether the cluster's log has diverged from the
       // archived log. So ask the cluster whether both belong to the same lineage.
       const { index, term, revision, timeMs, origin, keys, node } = header;
       const reply = await source.read({ ...logReader.position, index, term }, signal);
-      if (origin !== first.origin || !isSameLineage(reply, first)) {
+      if (origin !== firstReply.origin || !isSameLineage(reply, firstReply)) {
         throw new BackupError("foreign", "the cluster's lineage changed meanwhile");
       }
       const name = fullName(this.#folder, header);
@@ -201,8 +205,8 @@ export class FullBackups {
       this.#newestBackupAtMs = beganAtMs;
       const { segments, bytes } = this.#logSinceBackup;
       this.#logSinceBackup = {
-        segments: segments - changesAtStart.segments,
-        bytes: bytes - changesAtStart.bytes,
+        segments: segments - logSinceBackupAtStart.segments,
+        bytes: bytes - logSinceBackupAtStart.bytes,
       };
       progress.fullBackups += 1;
       const size = formatBytes(sizeBytes, "binary");

@@ -42,21 +42,24 @@ export async function listLineage(
   verify?: (segment: ArchivePart) => Promise<boolean>,
 ): Promise<LineageListing> {
   const fullBackups = await listFulls(target, folder);
-  const fullIndex = fullBackups.at(-1)?.index ?? Infinity;
+  const newestBackupIndex = fullBackups.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
   // Start one group earlier, because the index ranges of groups can overlap. After a new archiver
   // has taken over, the old one may still have started a group at an index that lies inside the new
   // archiver's group.
-  const from = Math.max(0, groups.findLastIndex((group) => group <= fullIndex) - 1);
+  const firstGroupPosition = Math.max(
+    0,
+    groups.findLastIndex((group) => group <= newestBackupIndex) - 1,
+  );
   const logSinceBackup = { segments: 0, bytes: 0 };
   let lastSegment: ArchivePart | null = null;
   let gaplessAfterIndex = 0;
-  for (const group of groups.slice(from)) {
+  for (const group of groups.slice(firstGroupPosition)) {
     for (const segment of await listSegments(target, folder, group)) {
       const lastIndex: LogIndex = lastSegment?.index ?? 0;
       if (segment.firstIndex > lastIndex + 1) gaplessAfterIndex = segment.firstIndex - 1;
       if (segment.index > lastIndex) lastSegment = segment;
-      if (segment.index <= fullIndex) continue;
+      if (segment.index <= newestBackupIndex) continue;
       if (segment.index > gaplessAfterIndex && (await verify?.(segment)) === false) {
         gaplessAfterIndex = segment.index;
       }
@@ -115,15 +118,15 @@ export async function readHeader(
  * The fork number increases when the origin is unchanged, but the cluster's log has diverged from
  * the archive.
  */
-export async function lastFork(
+export async function lastForkNumber(
   target: ArchiveTarget,
   clusterId: string,
   origin: OriginId,
 ): Promise<number> {
-  let last = 0;
+  let highest = 0;
   for await (const { name } of target.list(clusterId)) {
     const lineage = parseLineageName(name);
-    if (lineage.origin === origin) last = Math.max(last, lineage.fork);
+    if (lineage.origin === origin) highest = Math.max(highest, lineage.fork);
   }
-  return last;
+  return highest;
 }

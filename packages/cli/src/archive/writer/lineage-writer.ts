@@ -4,7 +4,7 @@ import { type ArchivePart, lineageName, parseLineageName } from "@quorate/wire/b
 import { isTargetFailure } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { FullBackups } from "./full-backups.ts";
-import { isIntact, lastFork } from "./lineage-listing.ts";
+import { isIntact, lastForkNumber } from "./lineage-listing.ts";
 import { LogReader } from "./log-reader.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
 import { deleteExpired, deleteExpiredParts } from "./retention.ts";
@@ -23,7 +23,7 @@ export interface Lineage {
    * The first reply that the archiver got from this lineage. The cluster id and origin id in it
    * identify the lineage.
    */
-  readonly first: ReadEntriesReply;
+  readonly firstReply: ReadEntriesReply;
   readonly name: string;
 }
 
@@ -45,33 +45,37 @@ export async function writeLineage(
   lineage: Lineage,
   signals: StopSignals,
 ): Promise<ReadEntriesReply> {
-  const { first, name } = lineage;
-  const folder = `${first.clusterId}/${name}`;
+  const { firstReply, name } = lineage;
+  const folder = `${firstReply.clusterId}/${name}`;
   const signal = signals.stop;
-  const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
-  const retryOptions = { what: "open the archive", signal, isFinal };
-  const freeSpace = (writerState: WriterState): Promise<void> =>
+  const isPermanentFailure = (error: Error): boolean => isTargetFailure(error, "denied");
+  const retryOptions = { what: "open the archive", signal, isFinal: isPermanentFailure };
+  const reclaimSpace = (writerState: WriterState): Promise<void> =>
     deleteExpiredParts(
       ports,
-      { folder, writerState, verify: (full) => isIntact(ports, full, signal) },
+      { folder, writerState, verify: (fullBackup) => isIntact(ports, fullBackup, signal) },
       signal,
     );
   const claim = await retry(ports, retryOptions, () =>
-    WriterClaim.acquire(ports, folder, freeSpace, signal),
+    WriterClaim.acquire(ports, folder, reclaimSpace, signal),
   );
   try {
     // The claim is this archiver's lock on the archive. Start renewing it right away. Otherwise a
     // second archiver could take over while this one waits for the cluster.
     return await withBackgroundTasks(
       signal,
-      [(ended) => runHeartbeat(ports, claim, ended)],
+      [(ended) => keepRenewingClaim(ports, claim, ended)],
       async (stop) => {
         const resumption = await retry(ports, { ...retryOptions, signal: stop }, () =>
-          findResumption(ports, { first, folder, lastSeenPosition: claim.writerState.seen }, stop),
+          findResumption(
+            ports,
+            { firstReply, folder, lastSeenPosition: claim.writerState.seen },
+            stop,
+          ),
         );
         if ("otherHistory" in resumption) return resumption.otherHistory;
         const claimedLineage = {
-          first: resumption.reply,
+          firstReply: resumption.reply,
           name,
           folder,
           claim,
@@ -92,39 +96,40 @@ async function archiveClaimedLineage(
   { stop, abandon }: StopSignals,
 ): Promise<ReadEntriesReply> {
   const { clock, log, progress, target, retentionMs } = ports;
-  const { first, name, folder, claim } = claimedLineage;
+  const { firstReply, name, folder, claim } = claimedLineage;
   const { listing, head, resumeFrom } = claimedLineage.resumed;
-  const fullBackups = new FullBackups(ports, folder, listing, first.timeMs);
-  if (resumeFrom === null) fullBackups.recordGapThrough(first.applied.index);
-  const from = resumeFrom ?? { position: first.applied, followsGap: true };
-  const logReader = new LogReader(ports, first, from, (index) => {
+  const fullBackups = new FullBackups(ports, folder, listing, firstReply.timeMs);
+  if (resumeFrom === null) fullBackups.recordGapThrough(firstReply.applied.index);
+  const readStart = resumeFrom ?? { position: firstReply.applied, followsGap: true };
+  const logReader = new LogReader(ports, firstReply, readStart, (index) => {
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
     fullBackups.recordGapThrough(index);
   });
   // Restarting the archiver must not reset the reported lag. So compute the lag from `head`, the
   // stored record of where the archive ends. Ignore that record if its time is in the future.
-  if (fullBackups.baseBackup !== null && head !== null && head.timeMs <= first.timeMs) {
-    progress.upToDateAtMs = clock.nowMs() - (first.timeMs - head.timeMs);
+  if (fullBackups.baseBackup !== null && head !== null && head.timeMs <= firstReply.timeMs) {
+    progress.upToDateAtMs = clock.nowMs() - (firstReply.timeMs - head.timeMs);
     progress.revision = head.revision;
   }
   log(
     "info",
-    `archiving to ${target.location}/${folder}, after revision ${from.position.revision}`,
+    `archiving to ${target.location}/${folder}, after revision ${readStart.position.revision}`,
   );
-  const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
-  const dependencies = { folder, identity, claim, logReader, fullBackups, first, head };
+  const { clusterId, replaces } = firstReply;
+  const identity = { clusterId, history: name, replaces };
+  const dependencies = { folder, identity, claim, logReader, fullBackups, firstReply, head };
   const runRetention = async (signal: AbortSignal): Promise<never> => {
     // Verifying thousands of segments takes minutes, so it runs in the background. The archive may
     // be reported as current meanwhile.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
       fullBackups.recheck((segment) => isIntact(ports, segment, signal)),
     );
-    const verify = (full: ArchivePart): Promise<boolean> => fullBackups.verify(full, signal);
+    const verify = (backup: ArchivePart): Promise<boolean> => fullBackups.verify(backup, signal);
     for (;;) {
       await clock.sleep(Math.min(RETENTION_EVERY_MS, retentionMs / 10), signal);
       await retry(ports, { what: "apply the retention", signal, pauseMaxMs: 60_000 }, async () => {
         await claim.renewIfNeeded();
-        await requireLastFork(ports, claimedLineage);
+        await requireNewestFork(ports, claimedLineage);
         await fullBackups.recheck();
         const newestBackup = fullBackups.baseBackup;
         const { writerState } = claim;
@@ -138,20 +143,20 @@ async function archiveClaimedLineage(
   };
   const previousIndex = Math.max(listing.lastSegment?.index ?? 0, head?.previousIndex ?? 0);
   const writer = new SegmentWriter(ports, { ...dependencies, previousIndex });
-  const failed = new AbortController();
+  const writerFailure = new AbortController();
   const tasks = [
     runRetention,
-    (signal: AbortSignal) => fullBackups.monitor(signal),
+    (signal: AbortSignal) => fullBackups.monitorForLosses(signal),
     (signal: AbortSignal) => fullBackups.run(dependencies, signal),
   ];
   return await withBackgroundTasks(
-    AbortSignal.any([stop, failed.signal]),
+    AbortSignal.any([stop, writerFailure.signal]),
     tasks,
     async (signal) => {
       let isEnding = false;
       const writing = writer
         .run(() => isEnding, abandon)
-        .catch((error: unknown) => failed.abort(error));
+        .catch((error: unknown) => writerFailure.abort(error));
       try {
         return await logReader.run(signal);
       } finally {
@@ -168,15 +173,22 @@ async function archiveClaimedLineage(
  * the cluster's log diverge from the archive continues in a new folder, called a fork. Another
  * archiver may have done that before this archiver noticed the divergence.
  */
-async function requireLastFork(ports: ArchiverPorts, { first, name }: Lineage): Promise<void> {
+async function requireNewestFork(
+  ports: ArchiverPorts,
+  { firstReply, name }: Lineage,
+): Promise<void> {
   const { origin, fork } = parseLineageName(name);
-  const last = await lastFork(ports.target, first.clusterId, origin);
-  if (last > fork) {
-    throw claimConflictError(ports, `${first.clusterId}/${lineageName(origin, last)}`, null);
+  const newestFork = await lastForkNumber(ports.target, firstReply.clusterId, origin);
+  if (newestFork > fork) {
+    throw claimConflictError(
+      ports,
+      `${firstReply.clusterId}/${lineageName(origin, newestFork)}`,
+      null,
+    );
   }
 }
 
-async function runHeartbeat(
+async function keepRenewingClaim(
   ports: ArchiverPorts,
   claim: WriterClaim,
   signal: AbortSignal,

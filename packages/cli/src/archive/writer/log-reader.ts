@@ -12,7 +12,7 @@ const POLL_MS = 250;
  */
 const PENDING_MAX_BYTES = 32 * 1024 * 1024;
 /** The estimated memory overhead of an entry or a batch, in addition to its data. */
-const RECORD_BYTES = 256;
+const OBJECT_OVERHEAD_BYTES = 256;
 
 /** The entries of one reply. */
 export interface Batch {
@@ -63,7 +63,7 @@ export class LogReader {
    * The batches not yet written, oldest first. An empty batch at the end is replaced when the next
    * batch arrives.
    */
-  readonly pending: Batch[] = [];
+  readonly pendingBatches: Batch[] = [];
   /** The cluster's wall clock in the latest reply. */
   timeMs: number;
   readonly #ports: ArchiverPorts;
@@ -104,7 +104,7 @@ export class LogReader {
   }
 
   get pendingBytes(): number {
-    return this.pending.reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.pendingBatches.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Follows the log until a reply comes from another lineage, and returns that reply. */
@@ -122,12 +122,12 @@ export class LogReader {
         },
       );
       if (!isSameLineage(reply, this.#firstReply) || reply.hasApplication) return reply;
-      if (this.#add(reply, requestedAtMs)) await clock.sleep(POLL_MS, signal);
+      if (this.#enqueueBatch(reply, requestedAtMs)) await clock.sleep(POLL_MS, signal);
     }
   }
 
   /** Queues the reply's entries as a batch. Returns whether reading has caught up with the node. */
-  #add(reply: ReadEntriesReply, requestedAtMs: number): boolean {
+  #enqueueBatch(reply: ReadEntriesReply, requestedAtMs: number): boolean {
     const { applied, timeMs, records, isCompacted, summary } = reply;
     const entries = decodeEntries(records);
     const { index, term } = isCompacted ? applied : (entries.at(-1) ?? this.#position);
@@ -139,10 +139,10 @@ export class LogReader {
     this.timeMs = timeMs;
     this.#position = { ...applied, index, term };
     const isCaughtUp = index === applied.index;
-    if (this.pending.at(-1)?.entries.length === 0) this.pending.pop();
-    this.pending.push({
+    if (this.pendingBatches.at(-1)?.entries.length === 0) this.pendingBatches.pop();
+    this.pendingBatches.push({
       entries,
-      bytes: records.length + (entries.length + 1) * RECORD_BYTES,
+      bytes: records.length + (entries.length + 1) * OBJECT_OVERHEAD_BYTES,
       followsGap: this.#followsGap,
       position: this.#position,
       applied,
@@ -161,6 +161,6 @@ export class LogReader {
 function batchTimes({ summary, timeMs }: ReadEntriesReply): Pick<Batch, "leaderTimeMs" | "stamps"> {
   const { isLeader = false, stamps = ANY_STAMPS } = summary ?? {};
   if (isLeader) return { stamps, leaderTimeMs: timeMs };
-  const isStamped = stamps !== null && stamps.earliestMs > ANY_STAMPS.earliestMs;
-  return { stamps, leaderTimeMs: isStamped ? stamps.latestMs : null };
+  const hasKnownTimestamps = stamps !== null && stamps.earliestMs > ANY_STAMPS.earliestMs;
+  return { stamps, leaderTimeMs: hasKnownTimestamps ? stamps.latestMs : null };
 }

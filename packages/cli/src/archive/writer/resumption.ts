@@ -38,31 +38,45 @@ export interface Resumption {
  */
 export async function findResumption(
   { source, target, log }: ArchiverPorts,
-  context: { first: ReadEntriesReply; folder: string; lastSeenPosition: LineagePosition | null },
+  context: {
+    firstReply: ReadEntriesReply;
+    folder: string;
+    lastSeenPosition: LineagePosition | null;
+  },
   signal: AbortSignal,
 ): Promise<Resumption | { readonly otherHistory: ReadEntriesReply }> {
-  const { first, folder, lastSeenPosition } = context;
+  const { firstReply, folder, lastSeenPosition } = context;
   const listing = await listLineage(target, folder);
   const head = await readHeader(target, headName(folder));
   const { lastSegment } = listing;
-  const full = listing.fullBackups.at(-1);
+  const latestFullBackup = listing.fullBackups.at(-1);
   const resumeCandidates = lastSegment === null ? [] : [lastSegment];
-  if (full !== undefined && full.index > (lastSegment?.index ?? 0)) resumeCandidates.push(full);
+  if (latestFullBackup !== undefined && latestFullBackup.index > (lastSegment?.index ?? 0)) {
+    resumeCandidates.push(latestFullBackup);
+  }
   let reply = await source.read(lastSeenPosition, signal);
-  for (const part of resumeCandidates) {
-    if (!isSameLineage(reply, first)) break;
-    const header = await (part === full ? readBackupHeader : readHeader)(target, part.name);
+  for (const candidate of resumeCandidates) {
+    if (!isSameLineage(reply, firstReply)) break;
+    const header = await (candidate === latestFullBackup ? readBackupHeader : readHeader)(
+      target,
+      candidate.name,
+    );
     if (header === null) {
-      log("warning", `${target.location}/${part.name} is damaged`);
+      log("warning", `${target.location}/${candidate.name} is damaged`);
       continue;
     }
     const position = resumePosition(header, lastSeenPosition);
     reply = await source.read(position, signal);
-    if (isSameLineage(reply, first) && !reply.isCompacted) {
-      return { reply, listing, head, resumeFrom: { position, followsGap: part === full } };
+    if (isSameLineage(reply, firstReply) && !reply.isCompacted) {
+      return {
+        reply,
+        listing,
+        head,
+        resumeFrom: { position, followsGap: candidate === latestFullBackup },
+      };
     }
   }
-  return isSameLineage(reply, first)
+  return isSameLineage(reply, firstReply)
     ? { reply, listing, head, resumeFrom: null }
     : { otherHistory: reply };
 }
@@ -73,16 +87,17 @@ export async function findResumption(
  * diverged from the archive.
  * The epoch normally comes from `lastSeenPosition`, which the previous archiver saved in the
  * archive's lock file. That file can be outdated, because an upload that timed out may still arrive
- * and overwrite a newer version. If the epoch in `end` is newer, it is used instead.
+ * and overwrite a newer version. If the epoch in `archivedHeader` is newer, it is used instead.
  */
 function resumePosition(
-  end: SegmentHeader | BackupHeader,
+  archivedHeader: SegmentHeader | BackupHeader,
   lastSeenPosition: LineagePosition | null,
 ): LineagePosition {
   const { epochNumber = 0, epochId = 0, revision = 0 } = lastSeenPosition ?? {};
-  const { index, term } = end;
-  const { seenEpochNumber = 0, seenEpochId = 0 } = "seenEpochId" in end ? end : {};
-  const position = { index, term, revision: Math.max(revision, end.revision) };
+  const { index, term } = archivedHeader;
+  const { seenEpochNumber = 0, seenEpochId = 0 } =
+    "seenEpochId" in archivedHeader ? archivedHeader : {};
+  const position = { index, term, revision: Math.max(revision, archivedHeader.revision) };
   return seenEpochNumber > epochNumber
     ? { ...position, epochNumber: seenEpochNumber, epochId: seenEpochId }
     : { ...position, epochNumber, epochId };

@@ -17,7 +17,7 @@ import {
 
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { readHeader } from "./lineage-listing.ts";
-import { claimName, listClaims, type WriterState } from "./writer-claim.ts";
+import { claimName, listClaimGenerations, type WriterState } from "./writer-claim.ts";
 
 /**
  * A mark records which log index had been archived at a given age. This many marks are recorded per
@@ -36,20 +36,20 @@ export function recordAge(
   index: LogIndex,
 ): void {
   writerState.ageMs += Math.floor(elapsedMs);
-  const [markedMs = -Infinity] = writerState.marks.at(-1) ?? [];
-  if (writerState.ageMs - markedMs < retentionMs / MARKS_PER_RETENTION) return;
-  const firstNeededMark = Math.max(0, lastExpiredMark(writerState, retentionMs));
+  const [markAgeMs = -Infinity] = writerState.marks.at(-1) ?? [];
+  if (writerState.ageMs - markAgeMs < retentionMs / MARKS_PER_RETENTION) return;
+  const firstNeededMark = Math.max(0, lastExpiredMarkPosition(writerState, retentionMs));
   writerState.marks = [...writerState.marks.slice(firstNeededMark), [writerState.ageMs, index]];
 }
 
-function lastExpiredMark({ ageMs, marks }: WriterState, retentionMs: number): number {
-  return marks.findLastIndex(([markedMs]) => ageMs - markedMs >= retentionMs);
+function lastExpiredMarkPosition({ ageMs, marks }: WriterState, retentionMs: number): number {
+  return marks.findLastIndex(([markAgeMs]) => ageMs - markAgeMs >= retentionMs);
 }
 
 interface RetentionContext {
   readonly folder: string;
   readonly writerState: WriterState;
-  readonly verify: (full: ArchivePart) => Promise<boolean>;
+  readonly verify: (backup: ArchivePart) => Promise<boolean>;
 }
 
 export interface RetainedLineage extends RetentionContext {
@@ -74,7 +74,7 @@ export async function deleteExpired(
   signal: AbortSignal,
 ): Promise<void> {
   const { clusterId, writerState } = current;
-  if (lastExpiredMark(writerState, ports.retentionMs) === -1) return;
+  if (lastExpiredMarkPosition(writerState, ports.retentionMs) === -1) return;
   await deleteExpiredParts(ports, current, signal);
   for await (const { name, isFolder } of ports.target.list(clusterId)) {
     if (isFolder && isPredecessor(name, current)) {
@@ -93,14 +93,18 @@ export async function deleteExpiredParts(
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;
-  const [, oldestIndex = 0] = writerState.marks[lastExpiredMark(writerState, retentionMs)] ?? [];
-  const expired = (await listFulls(target, folder)).filter(({ index }) => index < oldestIndex);
-  for (const base of expired.toReversed()) {
-    // Older data may be deleted only if `base` is intact. The oldest backup needs no such check:
-    // only segments precede it, and they are useless without an earlier backup.
-    if (base !== expired[0] && !(await verify(base))) continue;
-    if ((await deleteBefore(ports, folder, base, signal)) > 0) {
-      log("info", `deleted the expired backups and changes before revision ${base.revision}`);
+  const [, cutoffIndex = 0] =
+    writerState.marks[lastExpiredMarkPosition(writerState, retentionMs)] ?? [];
+  const expired = (await listFulls(target, folder)).filter(({ index }) => index < cutoffIndex);
+  for (const oldestKeptBackup of expired.toReversed()) {
+    // Older data may be deleted only if `oldestKeptBackup` is intact. The oldest backup needs no
+    // such check: only segments precede it, and they are useless without an earlier backup.
+    if (oldestKeptBackup !== expired[0] && !(await verify(oldestKeptBackup))) continue;
+    if ((await deleteBefore(ports, folder, oldestKeptBackup, signal)) > 0) {
+      log(
+        "info",
+        `deleted the expired backups and changes before revision ${oldestKeptBackup.revision}`,
+      );
     }
     return;
   }
@@ -122,39 +126,42 @@ async function deleteLineageIfExpired(
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;
-  const beforeMs = successor.timeMs - retentionMs;
-  const parts = [await readHeader(target, headName(folder)), ...(await listFulls(target, folder))];
-  if (parts.some((part) => part !== null && part.timeMs >= beforeMs)) return;
-  const hasFullBackups = parts.length > 1;
+  const cutoffMs = successor.timeMs - retentionMs;
+  const headAndBackups = [
+    await readHeader(target, headName(folder)),
+    ...(await listFulls(target, folder)),
+  ];
+  if (headAndBackups.some((part) => part !== null && part.timeMs >= cutoffMs)) return;
+  const hasFullBackups = headAndBackups.length > 1;
   if (hasFullBackups && !(await successor.verify(successor.newestBackup))) return;
   const deletedBackupCount = await deleteBefore(ports, folder, null, signal);
   await target.delete(headName(folder));
-  for (const claim of await listClaims(target, folder)) {
+  for (const claim of await listClaimGenerations(target, folder)) {
     await target.delete(claimName(folder, claim));
   }
   if (deletedBackupCount > 0) log("info", `deleted ${folder}, which was replaced and has expired`);
 }
 
 /**
- * Deletes the backups and segments before the backup `base`, or all of them if `base` is null.
- * Returns the number of deleted backups. Backups are deleted before segments, so that after a crash
- * every remaining backup still has the segments that follow it.
+ * Deletes the backups and segments before the backup `oldestKeptBackup`, or all of them if
+ * `oldestKeptBackup` is null. Returns the number of deleted backups. Backups are deleted before
+ * segments, so that after a crash every remaining backup still has the segments that follow it.
  */
 async function deleteBefore(
   { target }: ArchiverPorts,
   folder: string,
-  base: ArchivePart | null,
+  oldestKeptBackup: ArchivePart | null,
   signal: AbortSignal,
 ): Promise<number> {
-  const index = base?.index ?? Infinity;
+  const index = oldestKeptBackup?.index ?? Infinity;
   const remove = (name: string): Promise<void> => {
     signal.throwIfAborted();
     return target.delete(name);
   };
-  // Compare names rather than indexes. `base` may have replaced a damaged backup at the same index,
-  // and the damaged backup must be deleted too.
+  // Compare names rather than indexes. `oldestKeptBackup` may have replaced a damaged backup at the
+  // same index, and the damaged backup must be deleted too.
   const olderBackups = (await listFulls(target, folder)).filter(
-    ({ name }) => base === null || name < base.name,
+    ({ name }) => oldestKeptBackup === null || name < oldestKeptBackup.name,
   );
   for (const { name } of olderBackups) await remove(name);
   for (const group of await listGroups(target, folder)) {

@@ -19,10 +19,10 @@ import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 
 /**
  * A segment is an archive file with a run of log entries. It is written `SEGMENT_EVERY_MS` after
- * the previous one, or sooner once `SEGMENT_BYTES` are pending.
+ * the previous one, or sooner once `SEGMENT_TARGET_BYTES` are pending.
  */
 const SEGMENT_EVERY_MS = 1000;
-const SEGMENT_BYTES = 8 * 1024 * 1024;
+const SEGMENT_TARGET_BYTES = 8 * 1024 * 1024;
 /**
  * Entries are deferrable if they do not affect the state that a restore produces. Writing them is
  * deferred, up to this time and this count. The limits are low enough that the nodes' logs still
@@ -63,7 +63,7 @@ export class SegmentWriter {
    * being written: its subfolder's name, its segment count, and the range of its entries'
    * timestamps.
    */
-  #currentFolder = {
+  #currentGroup = {
     name: 0 as LogIndex,
     segments: GROUP_SEGMENTS,
     stamps: null as StampRange | null,
@@ -72,7 +72,7 @@ export class SegmentWriter {
   #lastHeadWrite = { atMs: -Infinity, isRestorable: false };
   #previousIndex: LogIndex;
   /** Where the pending batches begin. */
-  #position: LineagePosition | null = null;
+  #writtenPosition: LineagePosition | null = null;
   /** The cluster's time when the log reader last reached the end of the log. */
   #caughtUpClusterTime: { readonly timeMs: number; readonly isLeaderTime: boolean };
   #lastCaughtUpAtMs: number | null = null;
@@ -92,22 +92,23 @@ export class SegmentWriter {
   async run(isEnding: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock } = this.#ports;
     const { logReader } = this.#context;
-    while (!isEnding() || logReader.pending.length > 0) {
-      const { pending } = logReader;
-      const canDefer = this.#canDefer(pending);
+    while (!isEnding() || logReader.pendingBatches.length > 0) {
+      const { pendingBatches } = logReader;
+      const canDefer = this.#canDefer(pendingBatches);
       const waitMs = canDefer ? DEFER_MAX_MS : SEGMENT_EVERY_MS;
       const isDue = isEnding() || clock.nowMs() - this.#lastSegmentAtMs >= waitMs;
-      if (pending.length > 0 && (isDue || logReader.pendingBytes >= SEGMENT_BYTES)) {
-        await this.#write(takeBatches(pending), isEnding(), signal);
-      } else if (canDefer && this.#isHeadDue) await this.#writeHead(pending.slice(-1), signal);
-      else await clock.sleep(CHECK_EVERY_MS, signal);
+      if (pendingBatches.length > 0 && (isDue || logReader.pendingBytes >= SEGMENT_TARGET_BYTES)) {
+        await this.#writeBatches(takeBatches(pendingBatches), isEnding(), signal);
+      } else if (canDefer && this.#isHeadDue) {
+        await this.#writeHead(pendingBatches.slice(-1), signal);
+      } else await clock.sleep(CHECK_EVERY_MS, signal);
     }
   }
 
   #canDefer(pending: readonly Batch[]): boolean {
     const last = pending.at(-1);
-    if (last === undefined || this.#position === null) return false;
-    const { index } = this.#position;
+    if (last === undefined || this.#writtenPosition === null) return false;
+    const { index } = this.#writtenPosition;
     // Do not defer entries that a full backup already covers: an archived log that ends before the
     // backup would look damaged.
     if ((this.#context.fullBackups.baseBackup?.index ?? 0) > index) return false;
@@ -125,7 +126,11 @@ export class SegmentWriter {
     );
   }
 
-  async #write(batches: readonly Batch[], isLast: boolean, signal: AbortSignal): Promise<void> {
+  async #writeBatches(
+    batches: readonly Batch[],
+    isFinalWrite: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { fullBackups, identity } = this.#context;
     const [first, last] = [batches[0], batches.at(-1)];
     assert(first !== undefined && last !== undefined, "there is no batch to write");
@@ -139,12 +144,16 @@ export class SegmentWriter {
         signal,
       );
     }
-    this.#position = last.position;
+    this.#writtenPosition = last.position;
     // The head must name a position that can be restored. A gap is a run of entries that were never
     // archived. After a gap, the head moves only once a new segment is written, or a full backup
     // exists at exactly this index.
-    const isArchived = !first.followsGap || fullBackups.verifiedBaseBackup?.index === header.index;
-    if (lastNonEmptyBatch !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
+    const isPositionRestorable =
+      !first.followsGap || fullBackups.verifiedBaseBackup?.index === header.index;
+    if (
+      lastNonEmptyBatch !== undefined ||
+      ((this.#isHeadDue || isFinalWrite) && isPositionRestorable)
+    ) {
       await this.#writeHead(batches, signal);
     }
   }
@@ -156,7 +165,7 @@ export class SegmentWriter {
       identity,
       folder,
     } = this.#context;
-    const position = this.#position;
+    const position = this.#writtenPosition;
     assert(position !== null, "a head is written before the first batch");
     const caughtUpBatch = batches.findLast(({ caughtUpAtMs }) => caughtUpAtMs !== null);
     if (caughtUpBatch !== undefined) {
@@ -176,7 +185,7 @@ export class SegmentWriter {
       ...this.#caughtUpClusterTime,
       previousIndex: this.#previousIndex,
     };
-    await this.#put(headName(folder), encodeSegment(head), batches.at(-1), signal);
+    await this.#putWithRetry(headName(folder), encodeSegment(head), batches.at(-1), signal);
     if (verifiedBaseBackup !== null && caughtUpBatch !== undefined) {
       this.#recordProgress(caughtUpBatch, verifiedBaseBackup.index);
     }
@@ -189,31 +198,36 @@ export class SegmentWriter {
   ): Promise<void> {
     const entries = batches.flatMap((batch) => batch.entries);
     const firstIndex = header.index - entries.length + 1;
-    if (batches[0]?.followsGap === true || this.#currentFolder.segments >= GROUP_SEGMENTS) {
-      this.#currentFolder = { name: firstIndex, segments: 0, stamps: null };
+    if (batches[0]?.followsGap === true || this.#currentGroup.segments >= GROUP_SEGMENTS) {
+      this.#currentGroup = { name: firstIndex, segments: 0, stamps: null };
     }
-    this.#currentFolder.segments += 1;
+    this.#currentGroup.segments += 1;
     this.#lastSegmentAtMs = this.#ports.clock.nowMs();
-    const name = segmentName(this.#context.folder, this.#currentFolder.name, {
+    const name = segmentName(this.#context.folder, this.#currentGroup.name, {
       ...header,
       firstIndex,
     });
     const groupStamps = batches
       .map(({ stamps }) => stamps)
-      .reduce(joinStamps, this.#currentFolder.stamps);
-    this.#currentFolder.stamps = groupStamps;
+      .reduce(joinStamps, this.#currentGroup.stamps);
+    this.#currentGroup.stamps = groupStamps;
     const bytes = encodeSegment(
       groupStamps === null ? header : { ...header, groupStamps },
       entries,
     );
-    await this.#put(name, bytes, batches.at(-1), signal);
+    await this.#putWithRetry(name, bytes, batches.at(-1), signal);
     this.#previousIndex = Math.max(this.#previousIndex, header.index);
     this.#context.fullBackups.recordSegment(header.index, bytes.length);
   }
 
-  #put(name: string, bytes: Buffer, last: Batch | undefined, signal: AbortSignal): Promise<void> {
+  #putWithRetry(
+    name: string,
+    bytes: Buffer,
+    lastBatch: Batch | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
     return retry(this.#ports, { what: "write to the archive", signal }, async () => {
-      await this.#context.claim.renewIfNeeded(last?.applied);
+      await this.#context.claim.renewIfNeeded(lastBatch?.applied);
       await this.#ports.target.put(name, bytes);
     });
   }
@@ -243,7 +257,7 @@ export class SegmentWriter {
 function takeBatches(pending: Batch[]): Batch[] {
   let bytes = 0;
   const end = pending.findIndex((batch, at) => {
-    const startsNextSegment = at > 0 && (batch.followsGap || bytes >= SEGMENT_BYTES);
+    const startsNextSegment = at > 0 && (batch.followsGap || bytes >= SEGMENT_TARGET_BYTES);
     bytes += batch.bytes;
     return startsNextSegment;
   });

@@ -14,7 +14,7 @@ import type { ArchiverPorts, WriterProcess } from "./archiver-ports.ts";
 
 export const HEARTBEAT_MS = 5000;
 /** A claim that is unchanged for this long is taken over. */
-const TAKEOVER_MS = 15_000;
+const TAKEOVER_AFTER_MS = 15_000;
 const POLL_MS = 1000;
 
 /** The state that an archiver saves in its claim, for the next archiver to continue from. */
@@ -51,7 +51,7 @@ export class WriterClaim {
   readonly #generation: number;
   #heartbeatCount = 0;
   #lastWrittenRecord: Buffer | null = null;
-  #renewal: Promise<unknown> = Promise.resolve();
+  #renewalQueue: Promise<unknown> = Promise.resolve();
   #lastRenewal = { atMs: -Infinity, epochNumber: 0 };
 
   private constructor(
@@ -68,33 +68,33 @@ export class WriterClaim {
 
   /**
    * Takes the claim, once the previous archiver is gone.
-   * @param freeSpace is called if the new claim cannot be stored, as on a full disk.
+   * @param freeUpSpace is called if the new claim cannot be stored, as on a full disk.
    * @throws CommandError `localConflict` if another archiver is alive.
    */
   static async acquire(
     ports: ArchiverPorts,
     folder: string,
-    freeSpace: (writerState: WriterState) => Promise<void>,
+    freeUpSpace: (writerState: WriterState) => Promise<void>,
     signal: AbortSignal,
   ): Promise<WriterClaim> {
     const { target } = ports;
-    const olderGenerations = await listClaims(target, folder);
+    const olderGenerations = await listClaimGenerations(target, folder);
     const lastGeneration = olderGenerations.at(-1) ?? 0;
-    const name = claimName(folder, lastGeneration);
-    const oldClaim = lastGeneration === 0 ? null : await getIfExists(target, name);
+    const oldClaimName = claimName(folder, lastGeneration);
+    const oldClaim = lastGeneration === 0 ? null : await getIfExists(target, oldClaimName);
     if (oldClaim !== null) {
-      await waitForHolderExit(ports, folder, { name, bytes: oldClaim }, signal);
+      await waitForHolderExit(ports, folder, { name: oldClaimName, bytes: oldClaim }, signal);
     }
     const claim = new WriterClaim(ports, folder, lastGeneration + 1, parseWriterState(oldClaim));
     await target
-      .create(claimName(folder, lastGeneration + 1), claim.#nextRecord(false))
+      .create(claimName(folder, lastGeneration + 1), claim.#encodeNextRecord(false))
       .catch(async (error: unknown) => {
-        if (isTargetFailure(error, "unreachable")) await freeSpace(claim.writerState);
+        if (isTargetFailure(error, "unreachable")) await freeUpSpace(claim.writerState);
         throw isTargetFailure(error, "exists") ? claimConflictError(ports, folder, null) : error;
       });
     // Read the old claim again. Its holder may have woken from a pause just before our takeover,
     // and saved a newer `WriterState`.
-    const rereadOldClaim = oldClaim === null ? null : await getIfExists(target, name);
+    const rereadOldClaim = oldClaim === null ? null : await getIfExists(target, oldClaimName);
     if (rereadOldClaim !== null) Object.assign(claim.writerState, parseWriterState(rereadOldClaim));
     await claim.renew();
     // Ignore failed deletions: old claims are harmless, and the target may forbid deleting.
@@ -108,7 +108,7 @@ export class WriterClaim {
   renew(isReleased = false): Promise<void> {
     const { target, clock, progress } = this.#ports;
     const name = claimName(this.#folder, this.#generation);
-    const renewal = this.#renewal.then(async () => {
+    const renewal = this.#renewalQueue.then(async () => {
       const attempt = { atMs: clock.nowMs(), epochNumber: this.writerState.seen?.epochNumber ?? 0 };
       if (this.#lastWrittenRecord !== null && !isReleased) {
         // The stored claim differs from our last write if the archive's storage was emptied,
@@ -118,19 +118,19 @@ export class WriterClaim {
           progress.suspectedLosses += 1;
         }
       }
-      const record = this.#nextRecord(isReleased);
+      const record = this.#encodeNextRecord(isReleased);
       await target.put(name, record);
       this.#lastWrittenRecord = record;
-      const lastGeneration = (await listClaims(target, this.#folder)).at(-1) ?? 0;
+      const lastGeneration = (await listClaimGenerations(target, this.#folder)).at(-1) ?? 0;
       if (lastGeneration > this.#generation) {
-        const newerClaim = parse(
+        const newerClaim = parseClaim(
           await getIfExists(target, claimName(this.#folder, lastGeneration)),
         );
         throw claimConflictError(this.#ports, this.#folder, newerClaim);
       }
       this.#lastRenewal = attempt;
     });
-    this.#renewal = renewal.catch(() => undefined);
+    this.#renewalQueue = renewal.catch(() => undefined);
     return renewal;
   }
 
@@ -142,11 +142,11 @@ export class WriterClaim {
   async renewIfNeeded(seen?: LineagePosition): Promise<void> {
     const { writerState } = this;
     if (seen !== undefined && seen.index > (writerState.seen?.index ?? 0)) writerState.seen = seen;
-    const isRecent = this.#ports.clock.nowMs() - this.#lastRenewal.atMs < TAKEOVER_MS;
+    const isRecent = this.#ports.clock.nowMs() - this.#lastRenewal.atMs < TAKEOVER_AFTER_MS;
     if (!isRecent || (seen?.epochNumber ?? 0) > this.#lastRenewal.epochNumber) await this.renew();
   }
 
-  #nextRecord(isReleased: boolean): Buffer {
+  #encodeNextRecord(isReleased: boolean): Buffer {
     this.#heartbeatCount += 1;
     const { process } = this.#ports;
     const record: ClaimRecord = {
@@ -161,7 +161,7 @@ export class WriterClaim {
 
 /**
  * Waits until the claim's holder has released it, has exited, or has not renewed it for
- * `TAKEOVER_MS`. It watches the object for changes, so the hosts' clocks need not agree.
+ * `TAKEOVER_AFTER_MS`. It watches the object for changes, so the hosts' clocks need not agree.
  */
 async function waitForHolderExit(
   ports: ArchiverPorts,
@@ -170,21 +170,24 @@ async function waitForHolderExit(
   signal: AbortSignal,
 ): Promise<void> {
   const { target, clock, log } = ports;
-  const isGone = (record: ClaimRecord | null): boolean =>
+  const isHolderGone = (record: ClaimRecord | null): boolean =>
     record !== null &&
     (record.isReleased ||
       JSON.stringify(record.process) === JSON.stringify(ports.process) ||
       ports.hasExited(record.process));
-  const record = parse(initialClaim.bytes);
-  if (isGone(record)) return;
-  log("info", `waiting up to ${TAKEOVER_MS / 1000} s for a heartbeat of ${describe(record)}`);
-  for (let waitedMs = 0; waitedMs < TAKEOVER_MS; waitedMs += POLL_MS) {
+  const record = parseClaim(initialClaim.bytes);
+  if (isHolderGone(record)) return;
+  log(
+    "info",
+    `waiting up to ${TAKEOVER_AFTER_MS / 1000} s for a heartbeat of ${describeHolder(record)}`,
+  );
+  for (let waitedMs = 0; waitedMs < TAKEOVER_AFTER_MS; waitedMs += POLL_MS) {
     await clock.sleep(POLL_MS, signal);
     const bytes = await getIfExists(target, initialClaim.name);
-    if (isGone(parse(bytes))) return;
+    if (isHolderGone(parseClaim(bytes))) return;
     if (bytes === null) throw claimConflictError(ports, folder, null);
     if (Buffer.compare(bytes, initialClaim.bytes) !== 0) {
-      throw claimConflictError(ports, folder, parse(bytes));
+      throw claimConflictError(ports, folder, parseClaim(bytes));
     }
   }
 }
@@ -193,7 +196,10 @@ export function claimName(folder: string, generation: number): string {
   return `${folder}/writer/${String(generation).padStart(16, "0")}`;
 }
 
-export async function listClaims(target: ArchiveTarget, folder: string): Promise<number[]> {
+export async function listClaimGenerations(
+  target: ArchiveTarget,
+  folder: string,
+): Promise<number[]> {
   const generations: number[] = [];
   for await (const { name } of target.list(`${folder}/writer`)) {
     if (/^\d{16}$/u.test(name)) generations.push(Number(name));
@@ -205,7 +211,7 @@ export async function listClaims(target: ArchiveTarget, folder: string): Promise
  * Parses a stored claim, or returns null if it is damaged. A damaged claim loses its `WriterState`,
  * so the retention time restarts at 0. That only delays the deletion of expired data.
  */
-function parse(bytes: Uint8Array | null): ClaimRecord | null {
+function parseClaim(bytes: Uint8Array | null): ClaimRecord | null {
   try {
     const record = JSON.parse(Buffer.from(bytes ?? []).toString()) as ClaimRecord;
     const { seen, ageMs, marks } = record.notes;
@@ -219,10 +225,10 @@ function parse(bytes: Uint8Array | null): ClaimRecord | null {
 }
 
 function parseWriterState(bytes: Uint8Array | null): WriterState {
-  return parse(bytes)?.notes ?? { seen: null, ageMs: 0, marks: [] };
+  return parseClaim(bytes)?.notes ?? { seen: null, ageMs: 0, marks: [] };
 }
 
-function describe(record: ClaimRecord | null): string {
+function describeHolder(record: ClaimRecord | null): string {
   if (record === null) return "another archiver";
   return `another archiver (process ${record.process.pid} on ${record.process.host})`;
 }
@@ -233,7 +239,7 @@ export function claimConflictError(
   record: ClaimRecord | null,
 ): CommandError {
   const where = `${ports.target.location}/${folder}`;
-  return new CommandError("localConflict", `${describe(record)} is writing to ${where}`, {
+  return new CommandError("localConflict", `${describeHolder(record)} is writing to ${where}`, {
     try: ["stop that archiver first, or give this one another target"],
   });
 }

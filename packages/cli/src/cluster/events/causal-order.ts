@@ -23,7 +23,7 @@ export interface Occurrence {
  * another only if the two were reported within this time of each other. The time is long enough for
  * one reconnect.
  */
-const RECENT_MS = 300;
+const LIKELY_CAUSE_WINDOW_MS = 300;
 
 /** The causes of one occurrence. */
 interface Causes<T> {
@@ -41,27 +41,29 @@ export function inCausalOrder<T extends Occurrence>(occurrences: readonly T[]): 
   const causes = findCauses(occurrences);
   const ordered = new Set<T>();
   const visiting = new Set<T>();
-  const appendAfterCauses = (one: T): boolean => {
-    if (ordered.has(one)) return true;
-    if (visiting.has(one)) return false;
-    const { certain = [], likely = [] } = causes.get(one) ?? {};
-    visiting.add(one);
+  const appendAfterCauses = (occurrence: T): boolean => {
+    if (ordered.has(occurrence)) return true;
+    if (visiting.has(occurrence)) return false;
+    const { certain = [], likely = [] } = causes.get(occurrence) ?? {};
+    visiting.add(occurrence);
     const areCausesPlaced = certain.every(appendAfterCauses);
     // Each likely cause is tried once, which bounds the work.
     if (areCausesPlaced) for (const cause of likely.splice(0)) appendAfterCauses(cause);
-    visiting.delete(one);
-    if (areCausesPlaced) ordered.add(one);
+    visiting.delete(occurrence);
+    if (areCausesPlaced) ordered.add(occurrence);
     return areCausesPlaced;
   };
   // If contradictory reports form a cycle of certain causes, those occurrences keep their input
   // order.
-  for (const one of occurrences) if (!appendAfterCauses(one)) ordered.add(one);
-  let latestMs = Infinity;
+  for (const occurrence of occurrences) if (!appendAfterCauses(occurrence)) ordered.add(occurrence);
+  let latestAllowedMs = Infinity;
   return [...ordered]
     .reverse()
-    .map((one) => {
-      latestMs = Math.min(latestMs, one.atMs);
-      return latestMs === one.atMs ? one : { ...one, atMs: latestMs };
+    .map((occurrence) => {
+      latestAllowedMs = Math.min(latestAllowedMs, occurrence.atMs);
+      return latestAllowedMs === occurrence.atMs
+        ? occurrence
+        : { ...occurrence, atMs: latestAllowedMs };
     })
     .reverse();
 }
@@ -77,42 +79,51 @@ export function hasAllCauses({ origin }: Occurrence, occurrences: readonly Occur
 }
 
 function findCauses<T extends Occurrence>(occurrences: readonly T[]): Map<T, Causes<T>> {
-  const sourcesByFact = new Map<string, T[]>();
-  for (const one of occurrences) {
-    for (const fact of one.origin?.establishes ?? []) {
-      const known = sourcesByFact.get(fact);
-      if (known === undefined) sourcesByFact.set(fact, [one]);
-      else known.push(one);
+  const causesByFact = new Map<string, T[]>();
+  for (const occurrence of occurrences) {
+    for (const fact of occurrence.origin?.establishes ?? []) {
+      const known = causesByFact.get(fact);
+      if (known === undefined) causesByFact.set(fact, [occurrence]);
+      else known.push(occurrence);
     }
   }
   const causes = new Map<T, Causes<T>>();
   const latestByNode = new Map<NodeId | null, T>();
-  for (const one of occurrences) {
-    if (one.origin === null) continue;
-    const { node, clusterId, requires = [], mayFollow = [], mayFollowRecent = [] } = one.origin;
-    const sourcesOf = (fact: string): T[] =>
-      (sourcesByFact.get(fact) ?? []).filter(({ origin }) => origin?.clusterId === clusterId);
+  for (const occurrence of occurrences) {
+    if (occurrence.origin === null) continue;
+    const {
+      node,
+      clusterId,
+      requires = [],
+      likelyCauses = [],
+      recurringLikelyCauses = [],
+    } = occurrence.origin;
+    const causesOfFact = (fact: string): T[] =>
+      (causesByFact.get(fact) ?? []).filter(({ origin }) => origin?.clusterId === clusterId);
     const previous = latestByNode.get(node);
-    latestByNode.set(node, one);
-    causes.set(one, {
+    latestByNode.set(node, occurrence);
+    causes.set(occurrence, {
       certain: [
         ...(previous === undefined ? [] : [previous]),
-        ...requires.flatMap((fact) => sourcesOf(fact).slice(0, 1)),
+        ...requires.flatMap((fact) => causesOfFact(fact).slice(0, 1)),
       ],
       likely: [
-        ...mayFollow.flatMap(sourcesOf),
-        ...mayFollowRecent.flatMap((fact) => closestTo(one, sourcesOf(fact))),
+        ...likelyCauses.flatMap(causesOfFact),
+        ...recurringLikelyCauses.flatMap((fact) => closestTo(occurrence, causesOfFact(fact))),
       ],
     });
   }
   return causes;
 }
 
-/** The candidate closest in time, as a one-element array. Empty if none is within `RECENT_MS`. */
+/**
+ * The candidate closest in time, as a one-element array. Empty if none is within
+ * `LIKELY_CAUSE_WINDOW_MS`.
+ */
 function closestTo<T extends Occurrence>({ atMs }: T, candidates: readonly T[]): T[] {
   const distanceOf = (other: T): number => Math.abs(other.atMs - atMs);
   return candidates
-    .filter((other) => distanceOf(other) <= RECENT_MS)
+    .filter((other) => distanceOf(other) <= LIKELY_CAUSE_WINDOW_MS)
     .toSorted((a, b) => distanceOf(a) - distanceOf(b))
     .slice(0, 1);
 }

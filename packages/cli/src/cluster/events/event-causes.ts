@@ -17,12 +17,12 @@ export interface CausalLinks {
    * Facts that probably led to the event. Several nodes may establish such a fact, and the event
    * does not say which of them caused it.
    */
-  readonly mayFollow?: readonly string[];
+  readonly likelyCauses?: readonly string[];
   /**
    * Facts that probably led to this event, and can be established several times in one term. Of the
    * events that establish such a fact, the one closest in time is assumed to be the cause.
    */
-  readonly mayFollowRecent?: readonly string[];
+  readonly recurringLikelyCauses?: readonly string[];
 }
 
 /**
@@ -40,7 +40,7 @@ export const OBSERVED_FACTS = {
  * that is built from a missing detail matches no other event.
  */
 export function causalLinks(node: NodeId, event: NodeEvent): CausalLinks {
-  return electionLinks(node, event) ?? replicationLinks(node, event) ?? processLinks(node, event);
+  return electionLinks(node, event) ?? replicationLinks(node, event) ?? lifecycleLinks(node, event);
 }
 
 function electionLinks(node: NodeId, event: NodeEvent): CausalLinks | null {
@@ -54,7 +54,7 @@ function electionLinks(node: NodeId, event: NodeEvent): CausalLinks | null {
     case "electionStarted":
       return {
         establishes: [`candidate ${node} ${term}`, `term ${term}`],
-        mayFollow: [`transfer ${node} ${term}`],
+        likelyCauses: [`transfer ${node} ${term}`],
       };
     case "voteGranted":
       return {
@@ -85,12 +85,15 @@ function electionLinks(node: NodeId, event: NodeEvent): CausalLinks | null {
 /** A node becomes a follower when it hears from a leader, or learns of a higher term. */
 function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
   const { term, leaderId } = details;
-  const mayFollowRecent = [OBSERVED_FACTS.rejoined(node)];
-  if (typeof leaderId === "string") return { requires: [`leader ${term}`], mayFollowRecent };
+  const recurringLikelyCauses = [OBSERVED_FACTS.rejoined(node)];
+  if (typeof leaderId === "string") return { requires: [`leader ${term}`], recurringLikelyCauses };
   // Older releases omit `leaderId`, so a message from the new leader is only a possible cause of
   // the role change.
-  const leader = leaderId === undefined && kind !== "termChanged" ? [`leader ${term}`] : [];
-  return { mayFollow: [`term ${term}`, `outdated ${node} ${term}`, ...leader], mayFollowRecent };
+  const leaderFacts = leaderId === undefined && kind !== "termChanged" ? [`leader ${term}`] : [];
+  return {
+    likelyCauses: [`term ${term}`, `outdated ${node} ${term}`, ...leaderFacts],
+    recurringLikelyCauses,
+  };
 }
 
 /**
@@ -99,14 +102,18 @@ function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks 
  */
 function campaignEndLinks(node: NodeId, event: NodeEvent): CausalLinks {
   const { from, previousTerm: term, refusedBy } = event.details;
-  const request =
+  const requestFact =
     from === "preCandidate" ? `preVote ${node} ${Number(term) + 1}` : `candidate ${node} ${term}`;
-  const refusals = namesIn(refusedBy).map((voter) => `refusal ${voter} ${request}`);
-  const { requires = [], mayFollow = [], mayFollowRecent = [] } = followerLinks(node, event);
+  const refusals = namesIn(refusedBy).map((voter) => `refusal ${voter} ${requestFact}`);
+  const {
+    requires = [],
+    likelyCauses = [],
+    recurringLikelyCauses = [],
+  } = followerLinks(node, event);
   return {
     requires: [...requires, ...refusals],
-    mayFollow,
-    mayFollowRecent: [...mayFollowRecent, ...refusals],
+    likelyCauses,
+    recurringLikelyCauses: [...recurringLikelyCauses, ...refusals],
   };
 }
 
@@ -116,17 +123,17 @@ function namesIn(list: NodeEvent["details"][string] | undefined): string[] {
 
 function refusalLinks(node: NodeId, { term: ownTerm, details }: NodeEvent): CausalLinks {
   const { candidateId, term, preVote } = details;
-  const request = `${preVote === true ? "preVote" : "candidate"} ${candidateId} ${term}`;
+  const requestFact = `${preVote === true ? "preVote" : "candidate"} ${candidateId} ${term}`;
   // A pre-vote request carries the candidate's term plus one, so subtract one before comparing.
-  const isOutdated = Number(term) - (preVote === true ? 1 : 0) < ownTerm;
+  const isCandidateOutdated = Number(term) - (preVote === true ? 1 : 0) < ownTerm;
   return {
     establishes: [
-      `refusal ${node} ${request}`,
-      ...(isOutdated ? [`outdated ${candidateId} ${ownTerm}`] : []),
+      `refusal ${node} ${requestFact}`,
+      ...(isCandidateOutdated ? [`outdated ${candidateId} ${ownTerm}`] : []),
     ],
-    requires: [request],
+    requires: [requestFact],
     // A node may request pre-votes for the same term more than once.
-    mayFollowRecent: [request, OBSERVED_FACTS.rejoined(String(candidateId))],
+    recurringLikelyCauses: [requestFact, OBSERVED_FACTS.rejoined(String(candidateId))],
   };
 }
 
@@ -135,7 +142,7 @@ function replicationLinks(node: NodeId, { kind, term, details }: NodeEvent): Cau
   switch (decodeEventName({ kind, details })) {
     case "membersChanged": {
       const facts = [`configuration ${term} ${index}`];
-      return leaderId === node ? { establishes: facts } : { mayFollow: facts };
+      return leaderId === node ? { establishes: facts } : { likelyCauses: facts };
     }
     case "snapshotSending":
       return { establishes: [`snapshot ${to} ${index}`] };
@@ -147,18 +154,20 @@ function replicationLinks(node: NodeId, { kind, term, details }: NodeEvent): Cau
   }
 }
 
-function processLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
+function lifecycleLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
   const peer = String(details["peer"]);
   switch (kind) {
     case "started":
-      return { establishes: [`started ${node}`], mayFollow: [OBSERVED_FACTS.rebuilt] };
+      return { establishes: [`started ${node}`], likelyCauses: [OBSERVED_FACTS.rebuilt] };
     case "stopping":
       return { establishes: [OBSERVED_FACTS.down(node)] };
     case "peerConnected":
-      return { mayFollowRecent: [`started ${peer}`, ...[node, peer].map(OBSERVED_FACTS.rejoined)] };
+      return {
+        recurringLikelyCauses: [`started ${peer}`, ...[node, peer].map(OBSERVED_FACTS.rejoined)],
+      };
     case "peerDisconnected":
     case "peerRefused":
-      return { mayFollowRecent: [OBSERVED_FACTS.down(peer)] };
+      return { recurringLikelyCauses: [OBSERVED_FACTS.down(peer)] };
     default:
       return {};
   }

@@ -12,12 +12,12 @@ export function hasCommittedInItsTerm(status: NodeStatus): boolean {
   // forever.
   if (isRedacted(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
-  const newestRun = logTail.at(-1);
+  const lastTermRun = logTail.at(-1);
   // No entries follow the snapshot. A snapshot holds only committed entries, so it is enough to
   // check the term of its last entry.
-  if (newestRun === undefined) return lastLogIndex > 0 && status.lastLogTerm === currentTerm;
-  if (newestRun.term !== currentTerm) return false;
-  return commitIndex > lastLogIndex - newestRun.count;
+  if (lastTermRun === undefined) return lastLogIndex > 0 && status.lastLogTerm === currentTerm;
+  if (lastTermRun.term !== currentTerm) return false;
+  return commitIndex > lastLogIndex - lastTermRun.count;
 }
 
 function isFollowing(node: NodeReport, leader: NodeReport): boolean {
@@ -43,7 +43,7 @@ export function haveRejoined(
 }
 
 /** How many entries a node under load may be missing, or have yet to apply, at any moment. */
-const IN_FLIGHT_MAX = 1_000;
+const NORMAL_LAG_MAX_ENTRIES = 1_000;
 
 /**
  * Whether each of these nodes follows the leader, has all committed entries, and has applied nearly
@@ -58,7 +58,7 @@ export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boo
     .filter((node) => ids.includes(node.id))
     .every((node) => {
       const unapplied = (node.commitIndex ?? 0) - (statusOf(node)?.lastApplied ?? 0);
-      return isFollowing(node, leader) && node.behind === 0 && unapplied <= IN_FLIGHT_MAX;
+      return isFollowing(node, leader) && node.behind === 0 && unapplied <= NORMAL_LAG_MAX_ENTRIES;
     });
 }
 
@@ -86,7 +86,7 @@ export class CatchUpTracker {
 /** Whether a node follows this leader and is no further behind than is normal under load. */
 function isNearlyCaughtUp(node: NodeReport, leader: NodeReport): boolean {
   const applied = statusOf(node)?.lastApplied ?? 0;
-  const isNear = (leader.commitIndex ?? 0) - applied <= IN_FLIGHT_MAX;
+  const isNear = (leader.commitIndex ?? 0) - applied <= NORMAL_LAG_MAX_ENTRIES;
   return node.leaderId === leader.id && isNear;
 }
 
@@ -97,8 +97,8 @@ function isNearlyCaughtUp(node: NodeReport, leader: NodeReport): boolean {
  */
 export function progressFingerprint({ nodes, leader }: ClusterReport): string {
   const peers = leader === null ? [] : (statusOf(leader)?.peers ?? []);
-  const behind = nodes.filter((node) => leader === null || !isNearlyCaughtUp(node, leader));
-  const positions = behind.map((node) => {
+  const nodesBehind = nodes.filter((node) => leader === null || !isNearlyCaughtUp(node, leader));
+  const positions = nodesBehind.map((node) => {
     const peer = peers.find(({ id }) => id === node.id);
     return [
       node.id,

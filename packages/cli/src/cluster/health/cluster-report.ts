@@ -19,9 +19,9 @@ import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts
 import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 
 /** Until it has been up this long, a node and its peers may still be connecting to each other. */
-const CONNECTED_AFTER_MS = 5000;
+const CONNECT_GRACE_MS = 5000;
 
-const NO_STATUS = {
+const EMPTY_STATUS_FIELDS = {
   role: null,
   term: null,
   commitIndex: null,
@@ -46,15 +46,15 @@ function reportNode(node: NodeObservation, facts: ClusterFacts): NodeReport {
   const status = statusOf(node);
   const health = healthInCluster(node, facts);
   const member = leader?.members.find(({ id }) => id === node.id);
-  const cutFrom = cutOffPeers(node.id, facts.cuts);
+  const peersWithCutLink = cutOffPeers(node.id, facts.cuts);
   const noteParts = [
     nodeNote(node, health, leader),
     relayEndpoint(node) === null ? "" : `queried through ${relayEndpoint(node)}`,
-    cutFrom.length > 0 ? `cut off from ${cutFrom.join(" ")}` : "",
+    peersWithCutLink.length > 0 ? `cut off from ${peersWithCutLink.join(" ")}` : "",
   ];
   const note = noteParts.filter((text) => text !== "").join("; ");
-  const common = { health, memberRole: member?.role ?? null, note, cutFrom };
-  if (status === null) return { ...node, ...NO_STATUS, ...common };
+  const common = { health, memberRole: member?.role ?? null, note, peersWithCutLink };
+  if (status === null) return { ...node, ...EMPTY_STATUS_FIELDS, ...common };
   return {
     ...node,
     ...common,
@@ -112,7 +112,7 @@ function countVoters(
   const sides = partitionSides(upIds, cuts);
   const largestSideSize = sides[0]?.length ?? 0;
   const minoritySides = cuts.length === 0 ? [] : sides.filter((side) => side.length < quorum);
-  const counts = { size, up: upIds.length, quorum, together: largestSideSize };
+  const counts = { size, up: upIds.length, quorum, votersOnLargestSide: largestSideSize };
   return { counts, minority: new Set(minoritySides.flat()) };
 }
 
@@ -147,43 +147,46 @@ export function reportCluster(
   const { members, nodes: identifiedNodes, ...mixedClusterInfo } = identifyNodes(observations);
   const statuses = identifiedNodes.map(statusOf).filter((status) => status !== null);
   const leaders = statuses.filter((status) => status.role === "leader");
-  const newest = withHighestTerm(statuses);
+  const highestTermStatus = withHighestTerm(statuses);
   const voters = members.filter(({ role }) => role === "voter").map(({ id }) => id);
   const voterIds = new Set(members.length === 0 ? identifiedNodes.map(({ id }) => id) : voters);
-  const groups = members.length === 0 ? [[...voterIds]] : votingGroups(members);
+  const voterSets = members.length === 0 ? [[...voterIds]] : votingGroups(members);
   const cuts = cutsIn(statuses);
   const { counts, minority } = countVoters(voterIds, statuses, cuts);
   const leader = withHighestTerm(leaders.filter(({ nodeId }) => !minority.has(nodeId)));
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
-  const reported = identifiedNodes.map((node) =>
+  const nodeReports = identifiedNodes.map((node) =>
     markIfDroppedByRecovery(reportNode(node, facts), leader),
   );
   // If nodes of several clusters replied, an address is wrong. A member that appears lost or
   // rejected may then be healthy, so advise neither recovery nor replacement.
-  const isMixed = mixedClusterInfo.mixedClusters !== undefined;
-  const isLost = !isMixed && leader === null && isQuorumLost(groups, reported);
-  const adjustedNodes = reported.map((node) => ({
-    ...(isLost || isMixed ? withoutReplaceAdvice(node, isMixed) : node),
-    ...(isLost ? { isQuorumLost: true } : {}),
+  const hasSeveralClusters = mixedClusterInfo.mixedClusters !== undefined;
+  const hasLostQuorum =
+    !hasSeveralClusters && leader === null && isQuorumLost(voterSets, nodeReports);
+  const adjustedNodes = nodeReports.map((node) => ({
+    ...(hasLostQuorum || hasSeveralClusters
+      ? withoutReplaceAdvice(node, hasSeveralClusters)
+      : node),
+    ...(hasLostQuorum ? { isQuorumLost: true } : {}),
   }));
   const nodes = adjustedNodes.map((node) => withVolumeNote(node, members, leader !== null));
   const working = workingIds({ nodes, lagging });
   const brokenLinks = missingLinks(
-    statuses.filter(({ nodeId }) => working.includes(nodeId) && groups.flat().includes(nodeId)),
+    statuses.filter(({ nodeId }) => working.includes(nodeId) && voterSets.flat().includes(nodeId)),
   ).filter(({ from, to }) => !cutOffPeers(from, cuts).includes(to));
   const partialReport = {
-    clusterId: newest?.clusterId ?? null,
+    clusterId: highestTermStatus?.clusterId ?? null,
     nodes,
     members,
     leader: nodes.find((node) => node.id === leader?.nodeId) ?? null,
-    term: (leader ?? newest)?.currentTerm ?? null,
-    highestTerm: newest?.currentTerm ?? null,
+    term: (leader ?? highestTermStatus)?.currentTerm ?? null,
+    highestTerm: highestTermStatus?.currentTerm ?? null,
     ...counts,
     ...mixedClusterInfo,
-    lossesSafe: tolerableFailures(groups, working, [...cuts, ...brokenLinks]),
-    isQuorumLost: isLost,
+    lossesSafe: tolerableFailures(voterSets, working, [...cuts, ...brokenLinks]),
+    isQuorumLost: hasLostQuorum,
     lagging,
     brokenLinks,
     cuts,
@@ -208,12 +211,12 @@ function laggingVoters(leader: NodeStatus | null): NodeId[] {
  * between two followers would otherwise go unnoticed until the next election.
  */
 function missingLinks(statuses: readonly NodeStatus[]): LinkCut[] {
-  const started = statuses.filter(
-    (status) => status.uptimeMs >= CONNECTED_AFTER_MS && describeReplay(status) === null,
+  const pastStartup = statuses.filter(
+    (status) => status.uptimeMs >= CONNECT_GRACE_MS && describeReplay(status) === null,
   );
-  return started.flatMap(({ nodeId: from, peers }) =>
+  return pastStartup.flatMap(({ nodeId: from, peers }) =>
     peers
-      .filter(({ id, connected }) => !connected && started.some(({ nodeId }) => nodeId === id))
+      .filter(({ id, connected }) => !connected && pastStartup.some(({ nodeId }) => nodeId === id))
       .map(({ id: to }) => ({ from, to })),
   );
 }

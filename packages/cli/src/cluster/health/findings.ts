@@ -29,7 +29,7 @@ import {
   type NodeHealth,
   statusOf,
 } from "./node-health.ts";
-import { stateSplits } from "./state-splits.ts";
+import { findStateDivergences } from "./state-splits.ts";
 import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 
 /** A cluster report before its health is assessed. */
@@ -85,10 +85,10 @@ const CONNECT_GRACE_MS = 3000;
 
 /** Everything that keeps the cluster from being healthy: its faults, and then warnings. */
 export function unhealthyReasons(facts: UnassessedReport): string[] {
-  const snapshots = memberNodes(facts).flatMap(snapshotFailure);
+  const snapshotFailures = memberNodes(facts).flatMap(snapshotFailure);
   return [
     ...findFaults(facts),
-    ...snapshots,
+    ...snapshotFailures,
     ...storeQuotaWarning(facts),
     ...diskSpaceAdvice(facts),
   ];
@@ -122,15 +122,17 @@ export function statusesIn({ nodes }: UnassessedReport): NodeStatus[] {
 function collectFindings(facts: UnassessedReport): Finding[] {
   const members = memberNodes(facts);
   // A non-member's problems do not make the cluster unhealthy, so its `reasons` are dropped. The
-  // only non-members that do count are reported by `formerMembers`: they could serve clients from
-  // outdated data.
+  // only non-members that do count are reported by `runningFormerMembers`: they could serve clients
+  // from outdated data.
   const perNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
     facts.nodes.flatMap((node) =>
-      [find(node)].flat().map((one) => (members.includes(node) ? one : { ...one, reasons: [] })),
+      [find(node)]
+        .flat()
+        .map((finding) => (members.includes(node) ? finding : { ...finding, reasons: [] })),
     );
   return [
     wrongCluster(facts),
-    ...formerMembers(facts),
+    ...runningFormerMembers(facts),
     ...missingNodes(members, facts),
     ...lateVolumeCauses(facts).map((cause) => ({ reasons: [cause.text], cause })),
     ...perNode(findNodeProblem),
@@ -157,7 +159,7 @@ function wrongCluster({ mixedClusters: text }: UnassessedReport): Finding {
   return { reasons: [text], cause: { code: "mixedClusters", text, remedy } };
 }
 
-function formerMembers({ nodes }: UnassessedReport): Finding[] {
+function runningFormerMembers({ nodes }: UnassessedReport): Finding[] {
   const former = nodes.filter(({ replaced }) => replaced === "running");
   if (former.length === 0) return [];
   const state = "still running with data from before a restore or recovery";
@@ -194,13 +196,15 @@ function missingNodes(
       : `${replayHint}restart each missing node with its data, or restore the network path to it; ` +
         "if one does not start, run this on its machine: quorate data verify DIR";
   const currentMembers = nodes.filter(({ replaced }) => replaced !== "running");
-  const failed = nodes.filter((node) => node.health === "down" && node.failedOn !== undefined);
+  const failedToStart = nodes.filter(
+    (node) => node.health === "down" && node.failedOn !== undefined,
+  );
   return [
     {
       reasons: describeMissingByHealth(currentMembers, true),
       cause: { code: "nodesDown", text, remedy },
     },
-    ...failed.map(({ id, note }): Finding => ({
+    ...failedToStart.map(({ id, note }): Finding => ({
       cause: { code: "startFailed", text: `${id} did not start`, remedy: note },
     })),
   ];
@@ -251,13 +255,13 @@ function stuckDisks(facts: UnassessedReport): Finding[] {
     const isInjected = nodes.some(({ aimedFaults = [] }) =>
       aimedFaults.some(({ kind }) => kind === "disk"),
     );
-    const where = nodes.map(({ dataDirectory }) => dataDirectory).join(", ");
+    const dataDirectories = nodes.map(({ dataDirectory }) => dataDirectory).join(", ");
     const reports = facts.nodes.filter(({ id }) => nodes.some(({ nodeId }) => nodeId === id));
-    const step = isFull
-      ? `free disk space for ${where}${shrinkAdvice(reports, facts)}`
-      : `check the disk of ${where}`;
+    const diskAdvice = isFull
+      ? `free disk space for ${dataDirectories}${shrinkAdvice(reports, facts)}`
+      : `check the disk of ${dataDirectories}`;
     const text = `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${problem}. A vote or an entry counts only once it is stored`;
-    const remedy = isInjected ? "quorate heal" : `${step}; the nodes resume automatically`;
+    const remedy = isInjected ? "quorate heal" : `${diskAdvice}; the nodes resume automatically`;
     return { cause: { code: isFull ? "diskFull" : "diskStalled", text, remedy } };
   });
 }
@@ -270,7 +274,7 @@ function replayFinding(status: NodeStatus): Finding {
   return { cause: { code: "replaying", text, remedy } };
 }
 
-const REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
+const HEALTH_REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
   "refused",
   "lost files",
   "stale leader",
@@ -290,18 +294,20 @@ function describeMissingLeader(followedLeaders: readonly NodeReport[]): string {
 function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport): string[] {
   const unreported = nodes.filter(
     (node) =>
-      statusOf(node) !== null && node.role !== "leader" && !REPORTED_ELSEWHERE.has(node.health),
+      statusOf(node) !== null &&
+      node.role !== "leader" &&
+      !HEALTH_REPORTED_ELSEWHERE.has(node.health),
   );
   // A node that is campaigning has given up on its leader, although it may still name it.
   const isLeaderless = ({ role, leaderId }: NodeReport): boolean =>
     role !== "follower" || leaderId === null;
-  const outdated = unreported.filter(
+  const staleFollowers = unreported.filter(
     (node) => !isLeaderless(node) && (node.leaderId !== leader?.id || node.term !== leader.term),
   );
   const leaderless = unreported.filter(isLeaderless);
-  const follows = outdated.length === 1 ? "follows" : "follow";
+  const followVerb = staleFollowers.length === 1 ? "follows" : "follow";
   const followedLeaders = nodes.filter(({ id }) =>
-    outdated.some(({ leaderId }) => leaderId === id),
+    staleFollowers.some(({ leaderId }) => leaderId === id),
   );
   const leaderText =
     leader === null ? describeMissingLeader(followedLeaders) : `a leader other than ${leader.id}`;
@@ -309,7 +315,9 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport
     ...(leaderless.length === 0
       ? []
       : [`${formatNodeNames(leaderless)} ${leaderless.length === 1 ? "has" : "have"} no leader`]),
-    ...(outdated.length === 0 ? [] : [`${formatNodeNames(outdated)} ${follows} ${leaderText}`]),
+    ...(staleFollowers.length === 0
+      ? []
+      : [`${formatNodeNames(staleFollowers)} ${followVerb} ${leaderText}`]),
   ];
 }
 
@@ -361,26 +369,33 @@ function brokenLinks(facts: UnassessedReport): Finding[] {
  * the cuts split the cluster, and otherwise `Cut links: n1-n3`.
  */
 function cutLinks(facts: UnassessedReport): Finding[] {
-  const { cuts, nodes, members, together, quorum } = facts;
+  const { cuts, nodes, members, votersOnLargestSide, quorum } = facts;
   if (cuts.length === 0) return [];
-  const describe = (among: readonly { id: NodeId }[], ifSplit: string, ifNot: string): string => {
+  const describeCutsAmong = (
+    among: readonly { id: NodeId }[],
+    splitLabel: string,
+    unsplitLabel: string,
+  ): string => {
     const ids = among.map(({ id }) => id);
-    return `${partitionSides(ids, cuts).length > 1 ? ifSplit : ifNot}: ${describeCuts(ids, cuts)}`;
+    return `${partitionSides(ids, cuts).length > 1 ? splitLabel : unsplitLabel}: ${describeCuts(ids, cuts)}`;
   };
   const remedy = "quorate heal";
-  const present = nodes.filter(
+  const membersOrReplying = nodes.filter(
     ({ id, role }) => role !== null || members.some((one) => one.id === id),
   );
-  const findings: Finding[] = [{ reasons: [describe(present, "Partitioned", "Cut links")] }];
+  const findings: Finding[] = [
+    { reasons: [describeCutsAmong(membersOrReplying, "Partitioned", "Cut links")] },
+  ];
   const oneWay = cuts.filter(({ from, to }) => !isCut(facts, to, from));
   for (const [from, links] of Map.groupBy(oneWay, (cut) => cut.from)) {
     const text = `a one-way partition: messages from ${from} do not reach ${links.map(({ to }) => to).join(", ")}; elections and replication need both directions`;
     findings.push({ cause: { code: "oneWayCut", text, remedy } });
   }
   if (oneWay.length === cuts.length) return findings;
-  const cutSummary = describe(members, "the network is partitioned", "links are cut");
-  const voters = together > 1 ? `${together} voters can` : "no two voters are known to";
-  const text = `${cutSummary}; ${voters} reach each other, and a majority is ${quorum}`;
+  const cutSummary = describeCutsAmong(members, "the network is partitioned", "links are cut");
+  const votersPhrase =
+    votersOnLargestSide > 1 ? `${votersOnLargestSide} voters can` : "no two voters are known to";
+  const text = `${cutSummary}; ${votersPhrase} reach each other, and a majority is ${quorum}`;
   return [...findings, { cause: { code: "partition", text, remedy } }];
 }
 
@@ -426,21 +441,21 @@ function injectedFaults(node: NodeReport): Finding[] {
  * advised only if a majority of all members agree on a different state.
  */
 function stateMismatches(nodes: readonly NodeReport[], facts: UnassessedReport): string[] {
-  const reasons = stateSplits(nodes).map((sides) => {
+  const reasons = findStateDivergences(nodes).map((sides) => {
     const majority = sides.find((side) => side.length > nodes.length / 2);
     if (majority === undefined) {
       const names = sides.map(formatNodeNames).join(" versus ");
       return `the states differ (${names}), and no majority shows which is right`;
     }
-    const wrong = sides.filter((side) => side !== majority).flat();
-    const fact = `the state of ${formatNodeNames(wrong)} differs from the majority's`;
-    if (facts.isQuorumLost || facts.mixedClusters !== undefined) return fact;
-    const hashVersionHint = wrong.some(
+    const divergedNodes = sides.filter((side) => side !== majority).flat();
+    const mismatchText = `the state of ${formatNodeNames(divergedNodes)} differs from the majority's`;
+    if (facts.isQuorumLost || facts.mixedClusters !== undefined) return mismatchText;
+    const hashVersionHint = divergedNodes.some(
       (node) => typeof statusOf(node)?.applicationHash === "string",
     )
       ? ". If a new version of the application hashes differently, change its hashVersion. Otherwise"
       : "";
-    return `${fact}${hashVersionHint}: quorate member replace ${wrong[0]?.id}`;
+    return `${mismatchText}${hashVersionHint}: quorate member replace ${divergedNodes[0]?.id}`;
   });
   return [...new Set(reasons)];
 }
@@ -463,10 +478,10 @@ function snapshotFailure(node: NodeReport): string[] {
 }
 
 function diskSpaceAdvice(facts: UnassessedReport): string[] {
-  const full = facts.nodes.filter(
+  const fullDiskNodes = facts.nodes.filter(
     (node) => node.health === "disk full" && !hasInjectedFaults(node),
   );
-  return full.length === 0 ? [] : [`Free disk space${shrinkAdvice(full, facts)}`];
+  return fullDiskNodes.length === 0 ? [] : [`Free disk space${shrinkAdvice(fullDiskNodes, facts)}`];
 }
 
 /**
@@ -474,9 +489,11 @@ function diskSpaceAdvice(facts: UnassessedReport): string[] {
  * quorum to commit. They only make the next snapshot smaller, so they do not help a node that
  * cannot even append to its log.
  */
-function shrinkAdvice(full: readonly NodeReport[], facts: UnassessedReport): string {
+function shrinkAdvice(fullDiskNodes: readonly NodeReport[], facts: UnassessedReport): string {
   const leader = leaderStatus(facts);
-  if (leader === null || !hasCommitQuorum(facts) || !full.some(lacksOnlySnapshotSpace)) return "";
+  if (leader === null || !hasCommitQuorum(facts) || !fullDiskNodes.some(lacksOnlySnapshotSpace)) {
+    return "";
+  }
   const { revision, compactRevision = 0, historyBytes } = leader;
   return `, or ${shrinkRemedy(revision, compactRevision < revision && historyBytes !== 0)}`;
 }

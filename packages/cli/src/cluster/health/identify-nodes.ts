@@ -22,15 +22,19 @@ export interface IdentifiedNodes {
  */
 export function identifyNodes(observations: readonly NodeObservation[]): IdentifiedNodes {
   const clusters = groupByCluster(observations);
-  const foreign = new Set(clusters.slice(1).flatMap((group) => group.map(({ node }) => node)));
-  const clusterId = clusters[0]?.[0]?.status.clusterId;
-  const ownClusterNodes = markSupersededNodes(
-    observations.map((node) => (foreign.has(node) ? asForeign(node, clusterId) : node)),
+  const otherClusterNodes = new Set(
+    clusters.slice(1).flatMap((group) => group.map(({ node }) => node)),
   );
-  const members = newestMembers(ownClusterNodes);
+  const clusterId = clusters[0]?.[0]?.status.clusterId;
+  const markedNodes = markSupersededNodes(
+    observations.map((node) =>
+      otherClusterNodes.has(node) ? markAsOtherCluster(node, clusterId) : node,
+    ),
+  );
+  const members = newestMembers(markedNodes);
   const idByAddress = new Map(members.map(({ id, address }) => [address, id]));
   const byId = new Map<NodeId, NodeObservation>();
-  for (const node of ownClusterNodes) {
+  for (const node of markedNodes) {
     const hasKnownId = node.localState !== null || statusOf(node) !== null;
     const id =
       statusOf(node)?.nodeId ?? (hasKnownId ? node.id : (idByAddress.get(node.address) ?? node.id));
@@ -40,7 +44,7 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
     }
   }
   for (const member of members) {
-    if (!byId.has(member.id)) byId.set(member.id, missingMember(member, ownClusterNodes));
+    if (!byId.has(member.id)) byId.set(member.id, missingMember(member, markedNodes));
   }
   const idsWithoutData = [...byId.values()].flatMap(({ id, waiting }) =>
     waiting === undefined ? [] : [id],
@@ -48,7 +52,7 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   const nodes = [...byId.values()]
     .map((node) => withoutRefusalsBy(idsWithoutData, node))
     .toSorted((left, right) => left.id.localeCompare(right.id, "en", { numeric: true }));
-  if (foreign.size === 0) return { members, nodes };
+  if (otherClusterNodes.size === 0) return { members, nodes };
   return {
     members,
     nodes,
@@ -98,9 +102,12 @@ function groupByCluster(observations: readonly NodeObservation[]): Reply[][] {
   );
 }
 
-function asForeign(node: NodeObservation, ownId: string | undefined): NodeObservation {
+function markAsOtherCluster(
+  node: NodeObservation,
+  ownClusterId: string | undefined,
+): NodeObservation {
   const { nodeId, clusterId } = statusOf(node) ?? {};
-  const cluster = clusterId === ownId ? "another cluster named" : "cluster";
+  const cluster = clusterId === ownClusterId ? "another cluster named" : "cluster";
   const detail = `node ${nodeId} of ${cluster} ${clusterId} answers at its address`;
   const id = node.localState === null ? node.address : node.id;
   return { ...node, id, answer: { kind: "unreachable", detail } };
@@ -117,11 +124,11 @@ function markSupersededNodes(nodes: readonly NodeObservation[]): NodeObservation
   const replacedOriginIds = new Set(statuses.flatMap(({ replaces = [] }) => replaces));
   const isReplaced = ({ origin }: NodeStatus): boolean => replacedOriginIds.has(origin ?? "");
   const current = statuses.filter((status) => !isReplaced(status));
-  const takenIds = new Set(current.flatMap(({ members }) => members.map(({ id }) => id)));
+  const currentMemberIds = new Set(current.flatMap(({ members }) => members.map(({ id }) => id)));
   return nodes.map((node) => {
     const status = statusOf(node);
     if (status === null || !isReplaced(status)) return node;
-    const id = takenIds.has(status.nodeId) ? node.address : status.nodeId;
+    const id = currentMemberIds.has(status.nodeId) ? node.address : status.nodeId;
     const answer = { kind: "unreachable", detail: "its lineage was replaced" } as const;
     return { ...node, id, answer, replaced: "running" };
   });

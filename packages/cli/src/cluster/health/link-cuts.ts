@@ -14,9 +14,9 @@ export interface NodeAddress {
 
 /** Cuts every link between nodes of different groups, in both directions. */
 export function cutsBetween(groups: readonly (readonly NodeId[])[]): LinkCut[] {
-  return groups.flatMap((group, at) =>
+  return groups.flatMap((group, groupIndex) =>
     groups
-      .filter((_other, otherAt) => otherAt !== at)
+      .filter((_other, otherIndex) => otherIndex !== groupIndex)
       .flatMap((other) => group.flatMap((from) => other.map((to) => ({ from, to })))),
   );
 }
@@ -27,11 +27,11 @@ export function cutsOneWay(senders: readonly NodeId[], receivers: readonly NodeI
 }
 
 /** The fault rules with which node `id` cuts its ends of these links. */
-export function rulesAt(id: NodeId, cuts: readonly LinkCut[]): LinkFault[] {
-  const cut = { dropRate: 1, delayMs: 0 } as const;
+export function linkFaultsForNode(id: NodeId, cuts: readonly LinkCut[]): LinkFault[] {
+  const dropEverything = { dropRate: 1, delayMs: 0 } as const;
   return cuts.flatMap(({ from, to }): LinkFault[] => {
-    if (from === id) return [{ peer: to, direction: "to", ...cut }];
-    return to === id ? [{ peer: from, direction: "from", ...cut }] : [];
+    if (from === id) return [{ peer: to, direction: "to", ...dropEverything }];
+    return to === id ? [{ peer: from, direction: "from", ...dropEverything }] : [];
   });
 }
 
@@ -51,7 +51,7 @@ export function setCuts(
   ttlMs: number,
 ): Promise<CutOutcome[]> {
   return requestEach(nodes, ({ id, address }) =>
-    client.setFaults(address, rulesAt(id, cuts), ttlMs),
+    client.setFaults(address, linkFaultsForNode(id, cuts), ttlMs),
   );
 }
 
@@ -101,9 +101,9 @@ export function partitionSides(ids: readonly NodeId[], cuts: readonly LinkCut[])
     cuts.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
   const unassigned = new Set(ids);
   const sides: NodeId[][] = [];
-  for (const first of ids) {
-    if (!unassigned.delete(first)) continue;
-    const side = [first];
+  for (const startNode of ids) {
+    if (!unassigned.delete(startNode)) continue;
+    const side = [startNode];
     for (const member of side) {
       for (const other of unassigned) {
         if (isCut(member, other)) continue;
@@ -123,9 +123,9 @@ export function partitionSides(ids: readonly NodeId[], cuts: readonly LinkCut[])
  */
 export function describeCuts(ids: readonly NodeId[], cuts: readonly LinkCut[]): string {
   const sides = partitionSides(ids, cuts);
-  const cleanCuts = cutsBetween(sides);
+  const fullPartitionCuts = cutsBetween(sides);
   const cutsAmongIds = cuts.filter(({ from, to }) => ids.includes(from) && ids.includes(to));
-  if (sides.length > 1 && cleanCuts.length === cutsAmongIds.length) {
+  if (sides.length > 1 && fullPartitionCuts.length === cutsAmongIds.length) {
     const inOrder = sides.toSorted((a, b) => compareNatural(a[0] ?? "", b[0] ?? ""));
     return inOrder.map((side) => `{${side.join(" ")}}`).join(" | ");
   }

@@ -30,17 +30,17 @@ function hasWrongData(node: NodeReport): boolean {
 }
 
 /**
- * Whether too few voters are running or recoverable to form a quorum. `groups` are the voter sets
+ * Whether too few voters are running or recoverable to form a quorum. `voterSets` are the voter sets
  * that each need a majority: one normally, and two during joint consensus.
  */
 export function isQuorumLost(
-  groups: readonly (readonly NodeId[])[],
+  voterSets: readonly (readonly NodeId[])[],
   nodes: readonly NodeReport[],
 ): boolean {
   // If no node answers, wrong addresses or credentials are more likely than a lost quorum.
   if (nodes.every(({ role, health }) => role === null && health !== "lost data")) return false;
   const available = nodes.filter(isRecoverable).map(({ id }) => id);
-  return tolerableFailures(groups, available) < 0;
+  return tolerableFailures(voterSets, available) < 0;
 }
 
 /**

@@ -39,7 +39,7 @@ export interface ReportedMembers {
   readonly members: readonly ReportedMember[];
 }
 
-function newestStatus(report: ClusterReport): NodeStatus | null {
+function statusWithLatestConfiguration(report: ClusterReport): NodeStatus | null {
   const statuses = report.nodes.flatMap((node) => statusOf(node) ?? []);
   return statuses.toSorted((a, b) => b.configurationIndex - a.configurationIndex)[0] ?? null;
 }
@@ -53,7 +53,7 @@ function roleNote(reporter: NodeStatus, id: NodeId, role: MemberRole): string {
  * The members according to the leader or, without a leader, the node with the latest configuration.
  */
 export function findMembers(report: ClusterReport): ReportedMembers | null {
-  const reporter = leaderStatus(report) ?? newestStatus(report);
+  const reporter = leaderStatus(report) ?? statusWithLatestConfiguration(report);
   if (reporter === null) return null;
   const members = reporter.members.map(({ id, address, role, provisional }) => ({
     id,

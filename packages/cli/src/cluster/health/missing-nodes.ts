@@ -49,23 +49,25 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
   // During a recovery, advise only finishing it. If the lost members were started now, they could
   // form a quorum of the old cluster that the recovery is replacing.
   if (isRecovering(nodes)) return ["quorate recover"];
-  const local = nodes.filter(
+  const localNodes = nodes.filter(
     (node) => node.localState !== null && node.isDroppedByRecovery !== true,
   );
-  const down = local.filter((node) => node.health === "down").map((node) => node.id);
-  const lost = local.filter((node) => node.health === "lost data").map((node) => node.id);
-  const paused = local.filter((node) => node.health === "paused").map((node) => node.id);
+  const down = localNodes.filter((node) => node.health === "down").map((node) => node.id);
+  const idsWithLostData = localNodes
+    .filter((node) => node.health === "lost data")
+    .map((node) => node.id);
+  const paused = localNodes.filter((node) => node.health === "paused").map((node) => node.id);
   return [
     ...(down.length > 0 ? [`quorate start ${down.join(" ")}`] : []),
     ...(paused.length > 0 ? [`quorate resume ${paused.join(" ")}`] : []),
-    ...(nodes.some((node) => node.cutFrom.length > 0 || hasInjectedFaults(node))
+    ...(nodes.some((node) => node.peersWithCutLink.length > 0 || hasInjectedFaults(node))
       ? ["quorate heal"]
       : []),
     // This command comes last, because replacing a member needs the majority that the commands
     // above restore.
-    ...(lost.length > 0 && nodes.some(({ isQuorumLost }) => isQuorumLost === true)
+    ...(idsWithLostData.length > 0 && nodes.some(({ isQuorumLost }) => isQuorumLost === true)
       ? ["quorate recover"]
-      : lost.map((id) => `quorate member replace ${id}`)),
+      : idsWithLostData.map((id) => `quorate member replace ${id}`)),
   ];
 }
 

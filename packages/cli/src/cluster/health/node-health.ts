@@ -123,8 +123,8 @@ export function isRedacted({ dataDirectory, pid }: NodeStatus): boolean {
  */
 export function describeReplay(status: NodeStatus | null): string | null {
   if (status === null || status.leaderId !== null) return null;
-  const remaining = status.commitIndex - status.lastApplied;
-  if (remaining <= 0 || status.peers.some(({ connected }) => connected)) return null;
+  const unappliedCount = status.commitIndex - status.lastApplied;
+  if (unappliedCount <= 0 || status.peers.some(({ connected }) => connected)) return null;
   return `replaying its log (entry ${status.lastApplied} of ${status.commitIndex})`;
 }
 
@@ -147,13 +147,13 @@ export function hasInjectedFaults(node: NodeObservation): boolean {
 function refusalReason(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
   if (typeof status?.exclusion === "string") return status.exclusion;
-  if (status === null || (leader !== null && isOrFollows(status, leader))) return null;
+  if (status === null || (leader !== null && isLeaderOrItsFollower(status, leader))) return null;
   const refusals = status.peers.flatMap(({ refusal }) => refusal ?? []);
   const isRefusedEnd = leader !== null || refusals.length > status.peers.length / 2;
   return isRefusedEnd ? (refusals[0] ?? null) : null;
 }
 
-function isOrFollows({ nodeId, leaderId }: NodeStatus, leader: NodeStatus): boolean {
+function isLeaderOrItsFollower({ nodeId, leaderId }: NodeStatus, leader: NodeStatus): boolean {
   return nodeId === leader.nodeId || leaderId === leader.nodeId;
 }
 
@@ -323,8 +323,8 @@ export function reportedTermAt(
   index: LogIndex,
 ): Term | null {
   if (index > lastLogIndex) return null;
-  let start = lastLogIndex + 1;
-  return logTail.findLast(({ count }) => (start -= count) <= index)?.term ?? null;
+  let termStartIndex = lastLogIndex + 1;
+  return logTail.findLast(({ count }) => (termStartIndex -= count) <= index)?.term ?? null;
 }
 
 /**

@@ -9,7 +9,7 @@ import type { ClusterReport } from "./report-types.ts";
  * to join, and members that have moved to a new address. The health report does not show these.
  * @param isReachable Tells whether a node replies to this command at an address.
  */
-export function pendingHosts(
+export function describePendingHosts(
   target: Target,
   report: ClusterReport,
   isReachable: (address: string) => boolean,
@@ -30,14 +30,14 @@ export function pendingHosts(
       ? [`${id} has moved to ${advertisedAddress}, but is still a member at ${address}`]
       : [];
   });
-  return [...absentHosts(target, report), ...moved];
+  return [...describeNonMemberHosts(target, report), ...moved];
 }
 
 /**
  * Describes the hosts that are listed in `initial-cluster` but are not members, for example because
  * a recovery left them out.
  */
-export function absentHosts(target: Target, { members }: ClusterReport): string[] {
+export function describeNonMemberHosts(target: Target, { members }: ClusterReport): string[] {
   if (members.length === 0) return [];
   const names = new Set(members.map(({ id }) => nameOfMember(id)));
   return (target.isAutoJoin === true ? (target.members ?? []) : [])

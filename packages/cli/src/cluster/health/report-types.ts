@@ -29,7 +29,7 @@ export interface NodeReport extends NodeObservation {
   readonly memberRole: MemberRole | null;
   readonly note: string;
   /** Nodes to which its link is cut, in either direction. */
-  readonly cutFrom: readonly NodeId[];
+  readonly peersWithCutLink: readonly NodeId[];
   /**
    * A copy of {@link ClusterReport.isQuorumLost}, because the advice that is printed for this node
    * depends on it.
@@ -93,7 +93,7 @@ export interface ClusterReport {
    * How many of the replying voters are on the largest side of a partition. Equals `up` if no link
    * is cut.
    */
-  readonly together: number;
+  readonly votersOnLargestSide: number;
   /** Links that were cut by fault injection. */
   readonly cuts: readonly LinkCut[];
   /** Voters that are not keeping up with the leader's log, whether or not they reply. */

@@ -33,12 +33,13 @@ export class RestartCheck {
       this.#targetIndex = null;
       return faults;
     }
-    const target = (this.#targetIndex ??= leader.commitIndex);
+    const targetIndex = (this.#targetIndex ??= leader.commitIndex);
     return members.flatMap(({ nodeId, lastApplied }) => {
-      const replicatedIndex = leader.peers.find(({ id }) => id === nodeId)?.matchIndex ?? target;
+      const replicatedIndex =
+        leader.peers.find(({ id }) => id === nodeId)?.matchIndex ?? targetIndex;
       const reachedIndex = Math.min(replicatedIndex, lastApplied);
-      return reachedIndex < target
-        ? [`${nodeId} is catching up: entry ${reachedIndex} of ${target}`]
+      return reachedIndex < targetIndex
+        ? [`${nodeId} is catching up: entry ${reachedIndex} of ${targetIndex}`]
         : [];
     });
   }
@@ -48,9 +49,9 @@ function pendingLeaderWork(leader: NodeStatus): string[] {
   if (!hasCommittedInItsTerm(leader)) {
     return [`${leader.nodeId} has committed nothing since its election`];
   }
-  const isChanging =
+  const isMembershipChanging =
     !isChangeComplete(leader) || leader.members.some(({ role }) => role === "staging");
-  return isChanging ? ["a change of members is in progress"] : [];
+  return isMembershipChanging ? ["a change of members is in progress"] : [];
 }
 
 /**

@@ -3,9 +3,9 @@ import type { MemberStatus, NodeId } from "@quorate/wire";
 import { type LinkCut, partitionSides } from "./link-cuts.ts";
 
 /**
- * Limits the exponential search in {@link tolerableFailures}, which tries every combination of lost nodes
- * when the network is partially partitioned. With more voters than this, the search is skipped, and
- * the cluster is assumed to tolerate no loss.
+ * Limits the exponential search in {@link tolerableFailures}, which tries every combination of lost
+ * nodes when the network is partially partitioned. With more voters than this, the search is
+ * skipped, and the cluster is assumed to tolerate no loss.
  */
 const SEARCH_VOTERS_MAX = 13;
 
@@ -31,7 +31,7 @@ export function votingGroups(members: readonly MemberStatus[]): NodeId[][] {
 export function tolerableFailures(
   groups: readonly (readonly NodeId[])[],
   available: readonly NodeId[],
-  cuts: readonly LinkCut[] = [],
+  cutLinks: readonly LinkCut[] = [],
 ): number {
   const quorumMargin = (ids: readonly NodeId[]): number =>
     Math.min(
@@ -40,8 +40,8 @@ export function tolerableFailures(
       ),
     );
   const areLinked = (a: NodeId, b: NodeId): boolean =>
-    !cuts.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
-  const bestMargin = (ids: readonly NodeId[]): number =>
+    !cutLinks.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
+  const bestLeaderQuorumMargin = (ids: readonly NodeId[]): number =>
     Math.max(
       quorumMargin([]),
       ...ids.map((leaderCandidate) =>
@@ -49,23 +49,27 @@ export function tolerableFailures(
       ),
     );
   const voters = available.filter((id) => groups.some((group) => group.includes(id)));
-  if (cuts.length === 0) return quorumMargin(voters);
-  const isCleanPartition = partitionSides(voters, cuts).every((side) =>
+  if (cutLinks.length === 0) return quorumMargin(voters);
+  const isEachSideFullyConnected = partitionSides(voters, cutLinks).every((side) =>
     side.every((a) => side.every((b) => areLinked(a, b))),
   );
-  if (isCleanPartition) return bestMargin(voters);
-  if (voters.length > SEARCH_VOTERS_MAX) return Math.min(0, bestMargin(voters));
+  if (isEachSideFullyConnected) return bestLeaderQuorumMargin(voters);
+  if (voters.length > SEARCH_VOTERS_MAX) return Math.min(0, bestLeaderQuorumMargin(voters));
   // In a partial partition it matters which node is lost: it may be the only one linked to the
   // others.
   const memo = new Map<string, number>();
-  const tolerableLosses = (ids: readonly NodeId[]): number => {
-    let losses = memo.get(ids.join()) ?? bestMargin(ids);
+  const searchTolerableFailures = (ids: readonly NodeId[]): number => {
+    let losses = memo.get(ids.join()) ?? bestLeaderQuorumMargin(ids);
     if (losses >= 0 && !memo.has(ids.join())) {
       losses =
-        1 + Math.max(-1, Math.min(...ids.map((_, at) => tolerableLosses(ids.toSpliced(at, 1)))));
+        1 +
+        Math.max(
+          -1,
+          Math.min(...ids.map((_, at) => searchTolerableFailures(ids.toSpliced(at, 1)))),
+        );
     }
     memo.set(ids.join(), losses);
     return losses;
   };
-  return tolerableLosses(voters);
+  return searchTolerableFailures(voters);
 }

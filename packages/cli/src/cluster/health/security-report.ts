@@ -57,10 +57,10 @@ function exposureWarnings(nodes: readonly NodeSecurity[]): SecurityWarning[] {
   const exposed = nodes.filter(({ listensBeyondLoopback }) => listensBeyondLoopback);
   const plaintextNodes = exposed.filter(({ mode }) => mode !== "required");
   if (plaintextNodes.length > 0) {
-    const who = `${plaintextNodes.map(({ id }) => id).join(", ")} ${plaintextNodes.length === 1 ? "accepts" : "accept"}`;
-    const text = `${who} plaintext beyond loopback: anyone on the network can read and change everything`;
-    const haveKeys = nodes.every(({ mode }) => mode !== "plaintext");
-    const remedy = haveKeys ? "quorate secure" : "quorate key create --help";
+    const subjectAndVerb = `${plaintextNodes.map(({ id }) => id).join(", ")} ${plaintextNodes.length === 1 ? "accepts" : "accept"}`;
+    const text = `${subjectAndVerb} plaintext beyond loopback: anyone on the network can read and change everything`;
+    const allSupportTls = nodes.every(({ mode }) => mode !== "plaintext");
+    const remedy = allSupportTls ? "quorate secure" : "quorate key create --help";
     return [{ code: "plaintext", text, remedy }];
   }
   if (exposed.every(({ isAuthEnabled }) => isAuthEnabled)) return [];

@@ -6,7 +6,7 @@ import { statusOf } from "./node-health.ts";
  * A divergence between members, as two or more groups whose state machines differ from each other.
  * A member whose state is unknown is in no group.
  */
-type Split = readonly (readonly NodeReport[])[];
+type Divergence = readonly (readonly NodeReport[])[];
 
 /**
  * Finds members whose states have diverged. There are two sources of evidence:
@@ -16,30 +16,32 @@ type Split = readonly (readonly NodeReport[])[];
  * out of date. But all its members have applied the same entries, so their hashes can be compared
  * directly.
  */
-export function stateSplits(members: readonly NodeReport[]): Split[] {
-  const comparable = Map.groupBy(members, comparisonKey);
+export function findStateDivergences(members: readonly NodeReport[]): Divergence[] {
+  const comparableGroups = Map.groupBy(members, comparisonKey);
   const isHashSkipped = members.some(
     (node) => typeof statusOf(node)?.skippedHashVersion === "number",
   );
-  comparable.delete(null);
-  const byHash = [...comparable.values()]
+  comparableGroups.delete(null);
+  const divergencesByHash = [...comparableGroups.values()]
     .map((nodes) => [...Map.groupBy(nodes, hashOf).values()])
     .filter((sides) => sides.length > 1);
-  const byAlarm = members.flatMap((leader) =>
-    splitsFromAlarms(
+  const divergencesByAlarm = members.flatMap((leader) =>
+    divergencesFromAlarms(
       leader,
-      members.filter((node) => !skipsChecks(node, leader)),
+      members.filter((node) => !skipsHashChecks(node, leader)),
     ),
   );
-  const isIdle = comparable.size === 1 && !isHashSkipped;
-  return byAlarm.length === 0 || (isIdle && byHash.length > 0) ? byHash : byAlarm;
+  const isIdle = comparableGroups.size === 1 && !isHashSkipped;
+  return divergencesByAlarm.length === 0 || (isIdle && divergencesByHash.length > 0)
+    ? divergencesByHash
+    : divergencesByAlarm;
 }
 
 /**
  * A member whose `hashVersion` differs from the leader's skips the hash checks. So the absence of
  * an alarm proves nothing, and any alarm that it has is out of date.
  */
-function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
+function skipsHashChecks(node: NodeReport, leader: NodeReport): boolean {
   const [nodeStatus, statusOfLeader] = [statusOf(node), statusOf(leader)];
   return (
     nodeStatus !== null &&
@@ -48,11 +50,11 @@ function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
   );
 }
 
-function splitsFromAlarms(leader: NodeReport, members: readonly NodeReport[]): Split[] {
-  const hasLeaderState = (node: NodeReport): boolean =>
+function divergencesFromAlarms(leader: NodeReport, members: readonly NodeReport[]): Divergence[] {
+  const matchesLeaderState = (node: NodeReport): boolean =>
     node === leader || haveSameState(node, leader);
   const membersWithAlarm = members.filter(
-    (node) => mismatchedLeaderId(node) === leader.id && !hasLeaderState(node),
+    (node) => mismatchedLeaderId(node) === leader.id && !matchesLeaderState(node),
   );
   if (membersWithAlarm.length === 0) return [];
   const disagreeing = members.filter((node) =>
@@ -63,7 +65,7 @@ function splitsFromAlarms(leader: NodeReport, members: readonly NodeReport[]): S
     node.leaderId === leader.id &&
     mismatchedLeaderId(node) === null;
   const agreeing = members.filter(
-    (node) => !disagreeing.includes(node) && (hasLeaderState(node) || passesChecks(node)),
+    (node) => !disagreeing.includes(node) && (matchesLeaderState(node) || passesChecks(node)),
   );
   return [[agreeing, disagreeing]];
 }

@@ -13,7 +13,7 @@ import { type NodeObservation, statusOf } from "../health/node-health.ts";
  * How many connections are made to find a node. This is enough for a round-robin balancer to visit
  * every node of the largest cluster.
  */
-const CONNECTIONS_MAX = 10;
+const SEARCH_CONNECTIONS_MAX = 10;
 /**
  * How long failed connections are retried. A balancer may pick a paused node, which costs one
  * handshake timeout. This limit allows for two such timeouts.
@@ -48,12 +48,16 @@ export async function findMatchingStatus(
   for (let attempts = 1; ; attempts += 1) {
     try {
       status = await client.status(endpoint, { reconnect: attempts > 1 });
-      if (isWanted(status) || !mayBeBalancer(endpoint, status) || attempts >= CONNECTIONS_MAX) {
+      if (
+        isWanted(status) ||
+        !mayBeBalancer(endpoint, status) ||
+        attempts >= SEARCH_CONNECTIONS_MAX
+      ) {
         return status;
       }
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      const isExhausted = attempts >= 2 * CONNECTIONS_MAX || performance.now() >= deadlineMs;
+      const isExhausted = attempts >= 2 * SEARCH_CONNECTIONS_MAX || performance.now() >= deadlineMs;
       if (wasConnectionAccepted(error) && !isExhausted && mayRetry()) continue;
       if (status === null) throw error;
       return status;
@@ -66,10 +70,10 @@ export async function findMatchingStatus(
  * judging by the relay's own status.
  */
 export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): string {
-  const isCut =
+  const isLinkDown =
     relay.peers.some(({ id, connected }) => id === member && !connected) ||
     relay.faults.some(({ peer, dropRate }) => peer === member && dropRate === 1);
-  return isCut ? `${relay.nodeId} cannot reach it` : `no reply through ${relay.nodeId}`;
+  return isLinkDown ? `${relay.nodeId} cannot reach it` : `no reply through ${relay.nodeId}`;
 }
 
 /**
@@ -77,7 +81,9 @@ export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): 
  * client's failure to connect to a member directly says nothing about that member. So each such
  * error is replaced by what the node behind the balancer knows about the member.
  */
-export function seenThroughBalancer(nodes: readonly NodeObservation[]): NodeObservation[] {
+export function replaceDirectConnectionErrors(
+  nodes: readonly NodeObservation[],
+): NodeObservation[] {
   const balancerObservation = nodes.find(
     (node) => isBehindBalancer(node) && node.address !== statusOf(node)?.address,
   );
@@ -141,7 +147,7 @@ export async function routeToNode(
   return balancer ?? node.address;
 }
 
-export const CONNECT_DIRECTLY =
+export const CONNECT_DIRECTLY_HINT =
   "give --endpoints the nodes' own addresses, from a machine that can reach them";
 
 /**
@@ -149,7 +155,7 @@ export const CONNECT_DIRECTLY =
  * node again. This keeps a request for one node from reaching another.
  * @throws CommandError if a balancer keeps picking other nodes.
  */
-export async function connectToObserved(
+export async function reconnectToObservedNodes(
   client: Pick<QuorateClient, "status">,
   nodes: readonly NodeObservation[],
 ): Promise<void> {
@@ -164,7 +170,7 @@ export async function connectToObserved(
           `could not reach ${node.id} through ${node.address}`,
           {
             why: [error.message],
-            try: [CONNECT_DIRECTLY],
+            try: [CONNECT_DIRECTLY_HINT],
           },
         );
       }

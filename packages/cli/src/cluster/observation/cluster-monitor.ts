@@ -4,7 +4,7 @@ import { denialCode } from "@quorate/client/credentials";
 import { connect } from "../../connection/connect.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
-import { seenThroughBalancer } from "./balanced-endpoint.ts";
+import { replaceDirectConnectionErrors } from "./balanced-endpoint.ts";
 import { ClusterSubscriber, type NodeUpdate } from "./cluster-subscriber.ts";
 import { progressFingerprint } from "../health/cluster-progress.ts";
 import { reportCluster } from "../health/cluster-report.ts";
@@ -65,10 +65,12 @@ export class ClusterMonitor {
     const known = knownNodes(this.#target).map((node) => this.#observe(node));
     const discovered = unqueriedMembers(known).map((node) => this.#observe(node));
     const report = reportCluster([...known, ...discovered]);
-    const isDirect =
+    const reachesMembersDirectly =
       this.#target.cluster !== null ||
       report.members.some(({ address }) => this.repliesDirectly(address));
-    return isDirect ? report : reportCluster(seenThroughBalancer([...known, ...discovered]));
+    return reachesMembersDirectly
+      ? report
+      : reportCluster(replaceDirectConnectionErrors([...known, ...discovered]));
   }
 
   /** Whether a node replies at this address itself, and not only through another node. */
@@ -139,9 +141,9 @@ export class ClusterMonitor {
     const timeout = new ProgressTimeout(limits);
     for (;;) {
       const state = timeout.check(progressFingerprint(this.report()));
-      const leftMs =
+      const waitMs =
         state === "wait" ? Math.min(PROGRESS_CHECK_INTERVAL_MS, limits.totalMs ?? Infinity) : 0;
-      const result = await this.until(check, leftMs, signal);
+      const result = await this.until(check, waitMs, signal);
       if (result !== null || state !== "wait") return { result, state };
     }
   }

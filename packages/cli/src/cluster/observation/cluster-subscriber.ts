@@ -25,8 +25,8 @@ interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> 
   readonly eventBacklogMax?: number;
   readonly onUpdate: (address: string, update: NodeUpdate) => void;
   /**
-   * Returns the delay in ms before reconnecting, or null to give up. `failures` counts the earlier
-   * disconnects since the last full status was received.
+   * Returns the delay in ms before reconnecting, or null to give up. `disconnectCount` counts the
+   * earlier disconnects since the last full status was received.
    */
   readonly onDisconnect: (address: string, error: Error, failures: number) => number | null;
   /** Called on every call of `follow`, even if the address is already followed. */
@@ -41,9 +41,9 @@ interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> 
 interface Stream {
   readonly address: string;
   readonly member: NodeId | null;
-  failures: number;
+  disconnectCount: number;
   subscription?: Pick<Subscription, "cancel">;
-  retry?: NodeJS.Timeout;
+  reconnectTimer?: NodeJS.Timeout;
   /** The node that last replied at this address. */
   nodeId?: NodeId;
   members?: NodeStatus["members"];
@@ -75,14 +75,14 @@ export class ClusterSubscriber {
     if (this.#isStopped) return;
     this.#options.onFollow?.(address, member);
     if (this.#streams.has(address)) return;
-    const stream = { address, member, failures: 0 };
+    const stream = { address, member, disconnectCount: 0 };
     this.#streams.set(address, stream);
     this.#open(stream);
   }
 
   unfollow(address: string): void {
     const stream = this.#streams.get(address);
-    clearTimeout(stream?.retry);
+    clearTimeout(stream?.reconnectTimer);
     stream?.subscription?.cancel();
     this.#streams.delete(address);
   }
@@ -96,15 +96,21 @@ export class ClusterSubscriber {
   #open(stream: Stream): void {
     const { client, endpoints, stateRateMaxHz, eventBacklogMax } = this.#options;
     const { address, member, resume = null } = stream;
-    const events = eventBacklogMax === undefined ? {} : { resume, eventBacklogMax };
-    const options = { client, endpoints, address, member, stream: { stateRateMaxHz, ...events } };
+    const eventOptions = eventBacklogMax === undefined ? {} : { resume, eventBacklogMax };
+    const options = {
+      client,
+      endpoints,
+      address,
+      member,
+      subscribeOptions: { stateRateMaxHz, ...eventOptions },
+    };
     stream.subscription = followNode(options, this.#createHandlers(stream));
   }
 
   #createHandlers(stream: Stream): MemberHandlers {
     const { onUpdate, onDisconnect, eventBacklogMax = 0 } = this.#options;
     const report = (update: NodeUpdate): void => {
-      if (update.kind === "state") stream.failures = 0;
+      if (update.kind === "state") stream.disconnectCount = 0;
       else if (update.kind !== "gap") stream.isBacklogNext = false;
       onUpdate(stream.address, update);
     };
@@ -117,37 +123,41 @@ export class ClusterSubscriber {
           stream.isBacklogNext = eventBacklogMax > 0;
         }
         report({ kind: "state", status });
-        this.#discover(stream, status.members);
+        this.#followMembersAndReportDuplicates(stream, status.members);
       },
       onDelta: (changed) => {
         report({ kind: "delta", changed });
-        if (changed.members !== undefined) this.#discover(stream, changed.members);
+        if (changed.members !== undefined) {
+          this.#followMembersAndReportDuplicates(stream, changed.members);
+        }
       },
       onEvents: (events) => {
         const { resume, isBacklogNext = false } = stream;
-        const last = events.at(-1)?.sequence ?? 0;
-        if (resume !== undefined) resume.sequence = Math.max(resume.sequence, last);
+        const lastSequence = events.at(-1)?.sequence ?? 0;
+        if (resume !== undefined) resume.sequence = Math.max(resume.sequence, lastSequence);
         report({ kind: "events", events, arePast: isBacklogNext });
       },
       onTick: () => report({ kind: "tick" }),
       onGap: (lost) => report({ kind: "gap", lost }),
       onDisconnect: (error) => {
-        const delayMs = onDisconnect(stream.address, error, stream.failures);
-        stream.failures += 1;
+        const delayMs = onDisconnect(stream.address, error, stream.disconnectCount);
+        stream.disconnectCount += 1;
         if (delayMs === null || this.#isStopped) return;
-        stream.retry = setTimeout(() => this.#open(stream), delayMs);
+        stream.reconnectTimer = setTimeout(() => this.#open(stream), delayMs);
       },
     };
   }
 
-  #discover(source: Stream, members: NodeStatus["members"]): void {
+  #followMembersAndReportDuplicates(source: Stream, members: NodeStatus["members"]): void {
     if (source.nodeId === undefined || sameMembers(source.members ?? [], members)) return;
     source.members = members;
     for (const { address, id } of members) this.follow(address, id);
-    const listed = new Set(members.map(({ address }) => address));
-    if (!listed.has(source.address)) return;
+    const memberAddresses = new Set(members.map(({ address }) => address));
+    if (!memberAddresses.has(source.address)) return;
     for (const { address, nodeId } of this.#streams.values()) {
-      if (nodeId === source.nodeId && !listed.has(address)) this.#options.onDuplicate?.(address);
+      if (nodeId === source.nodeId && !memberAddresses.has(address)) {
+        this.#options.onDuplicate?.(address);
+      }
     }
   }
 }

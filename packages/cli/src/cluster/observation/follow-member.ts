@@ -26,7 +26,7 @@ export interface ForwardedStatus {
 }
 
 /** Asks the nodes at `endpoints` for a member's status. Null if none of them can reach it. */
-export async function statusThrough(
+export async function fetchForwardedStatus(
   client: Pick<QuorateClient, "status">,
   endpoints: readonly string[],
   { id: member, address }: MemberAddress,
@@ -59,7 +59,7 @@ export interface FollowOptions {
    * all directly reachable.
    */
   readonly endpoints: readonly string[];
-  readonly stream: SubscribeOptions;
+  readonly subscribeOptions: SubscribeOptions;
 }
 
 type StreamError = Parameters<SubscriptionHandlers["onDisconnect"]>[0];
@@ -73,10 +73,10 @@ export function followNode(
   options: FollowOptions,
   handlers: MemberHandlers,
 ): Pick<Subscription, "cancel"> {
-  const { client, address, member, endpoints, stream } = options;
+  const { client, address, member, endpoints, subscribeOptions } = options;
   if (endpoints.includes(address)) return followEndpoint(options, handlers);
   return member === null || endpoints.length === 0
-    ? client.subscribe(address, handlers, stream)
+    ? client.subscribe(address, handlers, subscribeOptions)
     : new MemberSubscription({ ...options, member }, handlers);
 }
 
@@ -85,20 +85,20 @@ export function followNode(
  * leader, the connection is dropped so that the balancer can pick another node.
  */
 function followEndpoint(
-  { client, address, stream }: FollowOptions,
+  { client, address, subscribeOptions }: FollowOptions,
   handlers: SubscriptionHandlers,
 ): Pick<Subscription, "cancel"> {
   let status: NodeStatus | null = null;
-  let timer: NodeJS.Timeout | undefined;
+  let reconnectTimer: NodeJS.Timeout | undefined;
   const update = (next: NodeStatus): void => {
     status = next;
     if (!knowsLeader(next) && mayBeBalancer(address, next)) {
       const reconnect = (): void =>
         void client.status(address, { reconnect: true }).catch(() => null);
-      timer ??= setTimeout(reconnect, LEADERLESS_MAX_MS);
+      reconnectTimer ??= setTimeout(reconnect, LEADERLESS_MAX_MS);
     } else {
-      clearTimeout(timer);
-      timer = undefined;
+      clearTimeout(reconnectTimer);
+      reconnectTimer = undefined;
     }
   };
   const subscription = client.subscribe(
@@ -114,15 +114,15 @@ function followEndpoint(
         handlers.onDelta(changed);
       },
       onDisconnect: (error) => {
-        clearTimeout(timer);
+        clearTimeout(reconnectTimer);
         handlers.onDisconnect(error);
       },
     },
-    stream,
+    subscribeOptions,
   );
   return {
     cancel: () => {
-      clearTimeout(timer);
+      clearTimeout(reconnectTimer);
       subscription.cancel();
     },
   };
@@ -153,7 +153,7 @@ class MemberSubscription {
     this.#options = options;
     this.#handlers = handlers;
     this.#directSubscription = this.#subscribe();
-    this.#pollTimer = setTimeout(() => void this.#poll(), DIRECT_HEAD_START_MS);
+    this.#pollTimer = setTimeout(() => void this.#pollForwardedStatus(), DIRECT_HEAD_START_MS);
   }
 
   cancel(): void {
@@ -164,18 +164,18 @@ class MemberSubscription {
   }
 
   #subscribe(): Subscription {
-    const { client, address, stream } = this.#options;
+    const { client, address, subscribeOptions } = this.#options;
     const handlers: SubscriptionHandlers = {
       ...this.#handlers,
       onState: (status) => {
         this.#state = "streaming";
         clearTimeout(this.#pollTimer);
         this.#handlers.onState(status);
-        void this.#verify(status);
+        void this.#verifyMemberIdentity(status);
       },
-      onDisconnect: (error) => this.#directFailed(error),
+      onDisconnect: (error) => this.#onDirectFailure(error),
     };
-    return client.subscribe(address, handlers, stream);
+    return client.subscribe(address, handlers, subscribeOptions);
   }
 
   /**
@@ -183,9 +183,9 @@ class MemberSubscription {
    * status fetched through the user's endpoints. From this machine, the address may lead to an
    * unrelated cluster with the same node names.
    */
-  async #verify({ incarnation }: NodeStatus): Promise<void> {
+  async #verifyMemberIdentity({ incarnation }: NodeStatus): Promise<void> {
     const { client, endpoints, member: id, address } = this.#options;
-    const forwarded = await statusThrough(client, endpoints, { id, address });
+    const forwarded = await fetchForwardedStatus(client, endpoints, { id, address });
     if (this.#state !== "streaming" || forwarded === null) return;
     if (forwarded.status.incarnation === incarnation) return;
     this.#directSubscription.cancel();
@@ -193,10 +193,10 @@ class MemberSubscription {
       message: "another cluster's node replies there",
     });
     this.#state = "forwarded";
-    await this.#poll();
+    await this.#pollForwardedStatus();
   }
 
-  #directFailed(error: StreamError): void {
+  #onDirectFailure(error: StreamError): void {
     this.#directError = error;
     if (this.#state === "streaming" || this.#state === "directOnly") {
       this.#end(error);
@@ -206,20 +206,20 @@ class MemberSubscription {
       () => (this.#directSubscription = this.#subscribe()),
       DIRECT_RETRY_MS,
     );
-    if (this.#state === "trying") void this.#poll();
+    if (this.#state === "trying") void this.#pollForwardedStatus();
   }
 
-  async #poll(): Promise<void> {
+  async #pollForwardedStatus(): Promise<void> {
     if (this.#isPolling) return;
     const { client, endpoints, member: id, address } = this.#options;
     clearTimeout(this.#pollTimer);
     this.#isPolling = true;
-    const forwarded = await statusThrough(client, endpoints, { id, address });
+    const forwarded = await fetchForwardedStatus(client, endpoints, { id, address });
     this.#isPolling = false;
     if (this.#state === "streaming" || this.#state === "ended") return;
     if (forwarded !== null) {
       this.#state = "forwarded";
-      this.#pollTimer = setTimeout(() => void this.#poll(), POLL_INTERVAL_MS);
+      this.#pollTimer = setTimeout(() => void this.#pollForwardedStatus(), POLL_INTERVAL_MS);
       this.#handlers.onForwardedState(forwarded);
     } else if (this.#directError === null) {
       this.#state = "directOnly";

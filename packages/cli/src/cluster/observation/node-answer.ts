@@ -43,7 +43,7 @@ function connectionErrorIn(error: unknown): ConnectionError | null {
   return error.cause instanceof ConnectionError ? error.cause : null;
 }
 
-function denialIn(error: unknown): RequestError | null {
+function accessDenialIn(error: unknown): RequestError | null {
   const code = denialCode(error);
   if (code === null || !(error instanceof Error)) return null;
   if (error instanceof RequestError) return error;
@@ -58,23 +58,27 @@ export function wasConnectionAccepted(error: RequestError): boolean {
 
 /** Classifies a failed status request, or the error that ended a stream. */
 export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
-  const failure = connectionErrorIn(error);
-  const denial = denialIn(error);
+  const connectionError = connectionErrorIn(error);
+  const denial = accessDenialIn(error);
   if (denial !== null) {
-    return { kind: "unreachable", detail: failure?.refusal?.message ?? denial.message, denial };
+    return {
+      kind: "unreachable",
+      detail: connectionError?.refusal?.message ?? denial.message,
+      denial,
+    };
   }
-  if (failure === null) {
+  if (connectionError === null) {
     const isTimeout = error instanceof RequestError && error.code === "timeout";
     if (isTimeout) return { kind: "silent" };
     return { kind: "unreachable", detail: error instanceof Error ? error.message : String(error) };
   }
-  switch (failure.kind) {
+  switch (connectionError.kind) {
     case "refused":
       return { kind: "refused" };
     case "silent":
       return { kind: "silent" };
     case "timeout":
-      return failure.accepted
+      return connectionError.accepted
         ? { kind: "silent" }
         : { kind: "unreachable", detail: "no answer in time", hasTimedOut: true };
     case "unresolved":
@@ -85,7 +89,10 @@ export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
       return { kind: "unreachable", detail: "the connection was cut" };
     case "helloRefused":
     case "protocol":
-      return { kind: "unreachable", detail: failure.refusal?.message ?? failure.message };
+      return {
+        kind: "unreachable",
+        detail: connectionError.refusal?.message ?? connectionError.message,
+      };
   }
 }
 
@@ -104,7 +111,7 @@ export function observeNode(
   const isStopped = local?.state === "down" || local?.state === "paused";
   const answer =
     received.kind === "answered" && local !== null
-      ? checkAnswer(id, local, received.status)
+      ? checkReplyingProcess(id, local, received.status)
       : received;
   // A local node that refuses connections may still be starting, so infer its progress. A node that
   // accepts connections has already opened its port, even if it does not reply.
@@ -143,7 +150,7 @@ function observeEmptyNode(address: string, received: NodeAnswer): NodeObservatio
  * to kill or pause from these replies, so a reply from another process on the same port must not
  * count.
  */
-function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
+function checkReplyingProcess(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
   // The boot ID normally identifies the process. But a process that started without data gets a new
   // boot ID when it becomes a member, so a matching pid is accepted too. Pid 0 is also accepted: a

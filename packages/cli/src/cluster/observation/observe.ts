@@ -8,10 +8,10 @@ import {
   hasNoConnection,
   isBehindBalancer,
   knowsLeader,
-  seenThroughBalancer,
+  replaceDirectConnectionErrors,
   findMatchingStatus,
 } from "./balanced-endpoint.ts";
-import { statusThrough } from "./follow-member.ts";
+import { fetchForwardedStatus } from "./follow-member.ts";
 import { identifyNodes, repliesOf } from "../health/identify-nodes.ts";
 import { type NodeAnswer, type NodeObservation, statusOf } from "../health/node-health.ts";
 import type { LocalNodeReport } from "../../local-cluster/local-cluster.ts";
@@ -31,7 +31,7 @@ const STATUS_TIMEOUT_MS = 1_000;
  * If no node has replied, the requests are repeated with these longer timeouts. A password check or
  * a high-latency link can delay the replies of all nodes.
  */
-const SLOW_TIMEOUTS_MS = [4_000, 8_000];
+const RETRY_TIMEOUTS_MS = [4_000, 8_000];
 
 /** A node and its address, before it has been queried. */
 export interface KnownNode {
@@ -51,7 +51,10 @@ export function knownNodes(target: Target): KnownNode[] {
 /** Requests the status of the node at an address. */
 type RequestStatus = (address: string) => Promise<NodeStatus>;
 
-async function observe(node: KnownNode, requestStatus: RequestStatus): Promise<NodeObservation> {
+async function fetchObservation(
+  node: KnownNode,
+  requestStatus: RequestStatus,
+): Promise<NodeObservation> {
   return observeNode(node, await queryNode(node, requestStatus), localStartProgress(node));
 }
 
@@ -89,11 +92,13 @@ export async function observeNodes(
   known: readonly KnownNode[],
   requestStatus: RequestStatus,
 ): Promise<NodeObservation[]> {
-  const first = await Promise.all(known.map((node) => observe(node, requestStatus)));
-  const discovered = await Promise.all(
-    unqueriedMembers(first).map((node) => observe(node, requestStatus)),
+  const knownNodeObservations = await Promise.all(
+    known.map((node) => fetchObservation(node, requestStatus)),
   );
-  return [...first, ...discovered];
+  const discovered = await Promise.all(
+    unqueriedMembers(knownNodeObservations).map((node) => fetchObservation(node, requestStatus)),
+  );
+  return [...knownNodeObservations, ...discovered];
 }
 
 /** Requests the status of every node of the target, and of every member that they list. */
@@ -112,7 +117,7 @@ export async function observeCluster(
   // timeout.
   const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
   const known = knownNodes(target);
-  let direct = await observeNodes(known, async (address) => {
+  let directObservations = await observeNodes(known, async (address) => {
     await resolveWithin(address, timeoutMs);
     const isUserEndpoint = target.cluster === null && target.endpoints.includes(address);
     if (!isUserEndpoint) return client.status(address);
@@ -120,13 +125,16 @@ export async function observeCluster(
     hasReply = true;
     return status;
   });
-  for (const limitMs of SLOW_TIMEOUTS_MS) {
+  for (const limitMs of RETRY_TIMEOUTS_MS) {
     const leftMs = Math.floor(deadlineMs - performance.now());
-    if (leftMs < STATUS_TIMEOUT_MS || !mayAllBeSlow(direct)) break;
+    if (leftMs < STATUS_TIMEOUT_MS || !mayAllBeSlow(directObservations)) break;
     const options = { timeoutMs: Math.min(limitMs, leftMs) };
-    direct = await observeNodes(known, (address) => client.status(address, options));
+    directObservations = await observeNodes(known, (address) => client.status(address, options));
   }
-  const nodes = target.cluster === null ? await addRelayedStatuses(direct, client, target) : direct;
+  const nodes =
+    target.cluster === null
+      ? await addRelayedStatuses(directObservations, client, target)
+      : directObservations;
   const report = reportCluster(nodes);
   const warning = report.mixedClusters ?? describeWorkingPredecessor(repliesOf(nodes));
   if (warning !== null) warnOfMixedClusters(warning);
@@ -149,40 +157,38 @@ function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
  * belong to an unrelated cluster.
  */
 async function addRelayedStatuses(
-  direct: readonly NodeObservation[],
+  directObservations: readonly NodeObservation[],
   client: QuorateClient,
   { endpoints }: Target,
 ): Promise<NodeObservation[]> {
-  const userEndpointNodes = direct.filter(({ address }) => endpoints.includes(address));
-  const working = userEndpointNodes.filter((node) => statusOf(node) !== null);
-  const relays = working.map(({ address }) => address);
-  const usesBalancer = working.some(isBehindBalancer);
+  const userEndpointNodes = directObservations.filter(({ address }) => endpoints.includes(address));
+  const respondingEndpoints = userEndpointNodes.filter((node) => statusOf(node) !== null);
+  const relays = respondingEndpoints.map(({ address }) => address);
+  const usesBalancer = respondingEndpoints.some(isBehindBalancer);
   const { members } = identifyNodes(userEndpointNodes);
-  const verify = async (node: NodeObservation): Promise<NodeObservation> => {
+  const relayIfUnreliable = async (node: NodeObservation): Promise<NodeObservation> => {
     const member = members.find(({ address }) => address === node.address);
     const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
-    const mayBeForeign = usesBalancer && node.answer.kind === "answered";
+    const mayBeOtherCluster = usesBalancer && node.answer.kind === "answered";
     // An address given by the user may be out of date, while the other nodes can reach the member
     // at its new address.
     const needsRelay = userEndpointNodes.includes(node)
       ? hasNoConnection(node)
-      : isMissing || mayBeForeign;
+      : isMissing || mayBeOtherCluster;
     if (member === undefined || !needsRelay) return node;
-    const forwarded = await statusThrough(client, relays, member);
-    if (forwarded === null || forwarded.status.incarnation === statusOf(node)?.incarnation) {
-      return node;
-    }
-    return { ...node, id: member.id, answer: { kind: "answered", ...forwarded } };
+    const relayed = await fetchForwardedStatus(client, relays, member);
+    if (relayed === null || relayed.status.incarnation === statusOf(node)?.incarnation) return node;
+    return { ...node, id: member.id, answer: { kind: "answered", ...relayed } };
   };
-  const nodes = await Promise.all(direct.map(verify));
+  const nodes = await Promise.all(directObservations.map(relayIfUnreliable));
   if (!usesBalancer || !nodes.some(hasNoConnection)) return nodes;
   // An endpoint looks like a load balancer if it differs from the address of the member that
   // replied. But it may just be an alias, such as localhost. So check whether the members that
   // replied can also be reached at their own addresses.
-  const probes = working
+  const probes = respondingEndpoints
     .flatMap((node) => statusOf(node) ?? [])
     .map((status) => repliesDirectly(client, status));
-  return (await Promise.all(probes)).includes(true) ? nodes : seenThroughBalancer(nodes);
+  return (await Promise.all(probes)).includes(true) ? nodes : replaceDirectConnectionErrors(nodes);
 }
 
 async function repliesDirectly(

@@ -34,7 +34,7 @@ function openStream(client: QuorateClient, address: string): Promise<void> {
  * @throws CommandError `denied` if no node accepts the subscription, and at least one denies
  * access.
  */
-export async function requireMonitor(target: Target, command: string): Promise<void> {
+export async function requireMonitorPermission(target: Target, command: string): Promise<void> {
   if (target.cluster?.keyPath === null && target.credentialsSource === undefined) return;
   const { endpoints } = target;
   await using client = connect({ endpoints, timeoutMs: CONNECT_TIMEOUT_MS });

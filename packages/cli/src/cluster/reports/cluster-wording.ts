@@ -7,20 +7,30 @@ import { isRecovering } from "../health/missing-nodes.ts";
  * Describes how many voters are up, followed by any other count that affects the quorum. For
  * example, `3/3 up, 2 on one side` means that the largest side of a partition has 2 voters.
  */
-function describeVoterCounts({ up, size, together, members, nodes }: ClusterReport): string {
+function describeVoterCounts({
+  up,
+  size,
+  votersOnLargestSide,
+  members,
+  nodes,
+}: ClusterReport): string {
   const [voters = [], oldVoters] = votingGroups(members);
-  const stuck = nodes.filter((node) => cannotParticipate(node) && voters.includes(node.id));
-  const stuckText = stuck.every(({ health }) => health === "disk full")
+  const blockedVoters = nodes.filter((node) => cannotParticipate(node) && voters.includes(node.id));
+  const blockedReason = blockedVoters.every(({ health }) => health === "disk full")
     ? "out of space"
     : "cannot vote";
   const lagging = nodes.filter(({ health }) => health === "lagging");
-  const oldUp = nodes.filter(({ id, role }) => role !== null && oldVoters?.includes(id) === true);
+  const oldVotersUp = nodes.filter(
+    ({ id, role }) => role !== null && oldVoters?.includes(id) === true,
+  );
   return [
     `${up}/${size} up`,
-    ...(together < up ? [`${together} on one side`] : []),
-    ...(stuck.length > 0 ? [`${stuck.length} ${stuckText}`] : []),
+    ...(votersOnLargestSide < up ? [`${votersOnLargestSide} on one side`] : []),
+    ...(blockedVoters.length > 0 ? [`${blockedVoters.length} ${blockedReason}`] : []),
     ...(lagging.length > 0 ? [`${lagging.length} lagging`] : []),
-    ...(oldVoters === undefined ? [] : [`${oldUp.length}/${oldVoters.length} of the old voters`]),
+    ...(oldVoters === undefined
+      ? []
+      : [`${oldVotersUp.length}/${oldVoters.length} of the old voters`]),
   ].join(", ");
 }
 
@@ -30,34 +40,35 @@ function describeVoterCounts({ up, size, together, members, nodes }: ClusterRepo
  */
 export function describeFaultTolerance(report: ClusterReport): string {
   const { quorum, lossesSafe, members } = report;
-  const votes = describeVoterCounts(report);
-  const count = quorum === 1 ? "1 is" : `${quorum} are`;
-  const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : count;
+  const voterCounts = describeVoterCounts(report);
+  const quorumSizePhrase = quorum === 1 ? "1 is" : `${quorum} are`;
+  const quorumPhrase =
+    votingGroups(members).length > 1 ? "a majority of both sets is" : quorumSizePhrase;
   // A degraded cluster with full disks still commits deletes, so do not report "no quorum".
-  const isFull =
+  const hasFullDisk =
     report.health === "degraded" && report.nodes.some(({ health }) => health === "disk full");
-  if (lossesSafe < 0 && isFull) return `${votes}, ${needed} needed to add data`;
-  if (lossesSafe < 0) return `${votes}, ${needed} needed: no quorum`;
-  if (lossesSafe === 0) return `${votes}; tolerates no failure`;
-  if (lossesSafe === 1) return `${votes}; one more loss is safe`;
-  return `${votes}; ${lossesSafe} more losses are safe`;
+  if (lossesSafe < 0 && hasFullDisk) return `${voterCounts}, ${quorumPhrase} needed to add data`;
+  if (lossesSafe < 0) return `${voterCounts}, ${quorumPhrase} needed: no quorum`;
+  if (lossesSafe === 0) return `${voterCounts}; tolerates no failure`;
+  if (lossesSafe === 1) return `${voterCounts}; one more loss is safe`;
+  return `${voterCounts}; ${lossesSafe} more losses are safe`;
 }
 
 /** A summary of the cluster's health, with a sign that conveys it without colour. */
 export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "✗"; text: string } {
-  const margin = [describeFaultTolerance(report), ...report.reasons]
+  const details = [describeFaultTolerance(report), ...report.reasons]
     .map((text) => `${text}.`)
     .join(" ");
   const leaderText = `leader ${report.leader?.id ?? "-"}, term ${report.term ?? "-"}`;
   switch (report.health) {
     case "healthy":
-      return { sign: "✓", text: `healthy: ${leaderText}. ${margin}` };
+      return { sign: "✓", text: `healthy: ${leaderText}. ${details}` };
     case "degraded":
-      return { sign: "!", text: `degraded: ${leaderText}. ${margin}` };
+      return { sign: "!", text: `degraded: ${leaderText}. ${details}` };
     case "noLeader":
-      return { sign: "!", text: `${describeNoLeader(report)}. ${margin}` };
+      return { sign: "!", text: `${describeNoLeader(report)}. ${details}` };
     case "noQuorum":
-      return { sign: "✗", text: `nothing can be committed: ${margin}` };
+      return { sign: "✗", text: `nothing can be committed: ${details}` };
     case "waiting":
       return { sign: "!", text: describeWaiting(report) };
     case "unreachable":
@@ -88,12 +99,12 @@ function describeWaiting(report: ClusterReport): string {
 /** Distinguishes an election from a leader that the followers can reach but this command cannot. */
 function describeNoLeader({ nodes }: ClusterReport): string {
   const replying = nodes.filter(({ role }) => role !== null);
-  const followed = nodes.find(
+  const unreachableLeader = nodes.find(
     ({ id, health }) =>
       health === "unreachable" &&
       replying.every(({ role, leaderId }) => role === "follower" && leaderId === id),
   );
-  return followed === undefined
+  return unreachableLeader === undefined
     ? "no leader: an election is in progress"
-    : `the leader is unreachable from here: the other nodes still follow ${followed.id}`;
+    : `the leader is unreachable from here: the other nodes still follow ${unreachableLeader.id}`;
 }

@@ -9,13 +9,13 @@ import { memberStatuses } from "./upgrade-lines.ts";
 /** How far back the store keeps the old values of its keys. */
 interface HistoryExtent {
   readonly oldestRevision: number;
-  readonly atMs: number | null;
+  readonly oldestRevisionAtMs: number | null;
   /** Null if the node runs an older version. */
   readonly bytes: number | null;
   readonly shortenedBy: string | null;
 }
 
-const CAUSES: Readonly<Record<string, string>> = {
+const SHORTENING_CAUSE_TEXTS: Readonly<Record<string, string>> = {
   quota: "the quota (store-max-bytes)",
   "history-bytes": "its size limit (history-bytes)",
   // Only nodes of version 0.3.0 report this cause.
@@ -25,12 +25,14 @@ const CAUSES: Readonly<Record<string, string>> = {
 /** Null if no member reports its store's statistics, or nothing has been written. */
 function historyExtent(report: ClusterReport): HistoryExtent | null {
   const statuses = memberStatuses(report).filter(({ revision }) => revision > 0);
-  const newest = statuses.toSorted((a, b) => b.lastApplied - a.lastApplied)[0];
-  if (newest?.compactRevision === undefined || (newest.storeMaxBytes ?? 0) === 0) return null;
+  const newestStatus = statuses.toSorted((a, b) => b.lastApplied - a.lastApplied)[0];
+  if (newestStatus?.compactRevision === undefined || (newestStatus.storeMaxBytes ?? 0) === 0) {
+    return null;
+  }
   return {
-    oldestRevision: Math.max(1, newest.compactRevision),
-    atMs: newest.oldestRevisionAtMs ?? null,
-    bytes: newest.historyBytes ?? null,
+    oldestRevision: Math.max(1, newestStatus.compactRevision),
+    oldestRevisionAtMs: newestStatus.oldestRevisionAtMs ?? null,
+    bytes: newestStatus.historyBytes ?? null,
     // Only the node that was leader when the history was shortened knows the reason.
     shortenedBy: statuses.flatMap((status) => status.historyShortenedBy ?? [])[0] ?? null,
   };
@@ -43,13 +45,13 @@ function historyExtent(report: ClusterReport): HistoryExtent | null {
 export function historyLines(report: ClusterReport, paint: Painter, nowMs: number): string[] {
   const extent = historyExtent(report);
   if (extent === null) return [];
-  const { oldestRevision, atMs, bytes, shortenedBy } = extent;
-  const age = atMs === null ? "" : `, ${formatAge(nowMs - atMs)} ago`;
+  const { oldestRevision, oldestRevisionAtMs, bytes, shortenedBy } = extent;
+  const age = oldestRevisionAtMs === null ? "" : `, ${formatAge(nowMs - oldestRevisionAtMs)} ago`;
   const size = bytes === null || bytes === 0 ? "" : ` (${formatBytes(bytes, "binary")})`;
   const text = `history reaches back to revision ${oldestRevision}${age}${size}`;
   if (shortenedBy === null) return [text];
   return [
-    `${paint("warning", "!")} ${text}: ${CAUSES[shortenedBy] ?? shortenedBy} has shortened it`,
+    `${paint("warning", "!")} ${text}: ${SHORTENING_CAUSE_TEXTS[shortenedBy] ?? shortenedBy} has shortened it`,
   ];
 }
 
@@ -65,10 +67,10 @@ function formatAge(ageMs: number): string {
 export function historyFields(report: ClusterReport): JsonValue {
   const extent = historyExtent(report);
   if (extent === null) return null;
-  const { oldestRevision, atMs, bytes, shortenedBy } = extent;
+  const { oldestRevision, oldestRevisionAtMs, bytes, shortenedBy } = extent;
   return {
     oldestRevision: jsonCount(oldestRevision),
-    oldestRevisionAtMs: atMs,
+    oldestRevisionAtMs: oldestRevisionAtMs,
     bytes: jsonCount(bytes),
     shortenedBy,
   };

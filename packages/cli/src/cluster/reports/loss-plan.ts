@@ -19,7 +19,7 @@ export function withoutNode({ nodes, lagging }: ClusterReport, id: NodeId): Clus
  * Prints the voters, the majority, and the effect of losing each node. Returns the same data for
  * JSON output.
  */
-export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
+export function printLossPlan(printer: Printer, report: ClusterReport): JsonValue {
   const stuck = report.nodes.filter(cannotParticipate).map(({ id }) => id);
   if (stuck.length > 0) printer.line(`${stuck.join(", ")} cannot vote now, which counts as down.`);
   const [voters = [], oldVoters] = votingGroups(report.members);

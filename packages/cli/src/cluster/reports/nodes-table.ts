@@ -6,7 +6,7 @@ import { readStartProgress } from "../../local-cluster/processes/start-progress.
 import type { Tone } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
-import { startFields } from "./status-table.ts";
+import { startProgressFields } from "./status-table.ts";
 import type { Table } from "../../output/table.ts";
 
 const STATE_TONES: Readonly<Record<LocalNodeReport["state"], Tone>> = {
@@ -78,7 +78,7 @@ export function processTable(
 }
 
 /** The nodes of a cluster that was just started: role, address, process and data. */
-export function startedTable(
+export function startedNodesTable(
   nodes: readonly LocalNodeReport[],
   reports: readonly NodeReport[],
 ): Table {
@@ -107,13 +107,13 @@ export function startedTable(
   };
 }
 
-function lastExitFields({ run }: LocalNodeReport): JsonValue {
+function lastExitJson({ run }: LocalNodeReport): JsonValue {
   const lastExit = run?.lastExit ?? null;
   return lastExit === null ? null : { at: lastExit.at, reason: lastExit.reason };
 }
 
 /** A node's process in JSON. */
-export function processFields(node: LocalNodeReport): JsonValue {
+export function processJson(node: LocalNodeReport): JsonValue {
   return {
     id: node.id,
     state: node.state,
@@ -122,11 +122,11 @@ export function processFields(node: LocalNodeReport): JsonValue {
     ...(node.etcdEndpoint === undefined ? {} : { etcdEndpoint: node.etcdEndpoint }),
     bootId: node.run?.bootId ?? null,
     startedAt: node.run?.startedAt ?? null,
-    lastExit: lastExitFields(node),
+    lastExit: lastExitJson(node),
     dataLost: node.dataLost,
     dataDirectory: node.dataDirectory,
     logPath: node.logPath,
-    starting: startFields(readStartProgress(node)),
+    starting: startProgressFields(readStartProgress(node)),
     trouble: node.trouble,
   };
 }

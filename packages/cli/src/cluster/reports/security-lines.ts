@@ -34,7 +34,7 @@ export function currentSecurity(report: ClusterReport): SecurityReport | null {
   const nowMs = Date.now();
   const security = reportSecurity(report, nowMs);
   if (security === null) return null;
-  return { ...security, warnings: [...security.warnings, ...ownExpiryWarnings(nowMs)] };
+  return { ...security, warnings: [...security.warnings, ...credentialExpiryWarnings(nowMs)] };
 }
 
 /**
@@ -71,33 +71,34 @@ export function securityFields(security: SecurityReport | null, hints: Hints): J
 }
 
 /** Warns of certificates in the command's own credentials that expire soon. */
-export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
-  const { credentials: given, password } = connectionSettings();
-  if (given === false || given instanceof Uint8Array) return [];
-  const { ca, certificate } = typeof given === "string" ? readCredentials(given) : given;
+export function credentialExpiryWarnings(nowMs: number): SecurityWarning[] {
+  const { credentials: credentialsSource, password } = connectionSettings();
+  if (credentialsSource === false || credentialsSource instanceof Uint8Array) return [];
+  const { ca, certificate } =
+    typeof credentialsSource === "string" ? readCredentials(credentialsSource) : credentialsSource;
   const [clientCertificate] =
     certificate === undefined || password !== undefined
       ? []
       : parsePemCertificates(certificate, "the certificate");
   // Check only the CA that expires last: during a rotation, the expiry of the old CA is harmless.
-  const [authority] = parsePemCertificates(ca, "the CA").toSorted(
+  const [longestValidCa] = parsePemCertificates(ca, "the CA").toSorted(
     (a, b) => Date.parse(b.validTo) - Date.parse(a.validTo),
   );
-  return [clientCertificate?.ca === false ? clientCertificate : undefined, authority].flatMap(
+  return [clientCertificate?.ca === false ? clientCertificate : undefined, longestValidCa].flatMap(
     (cert) => {
       if (cert === undefined) return [];
-      const isCa = cert === authority;
-      const [fromMs, toMs] = [Date.parse(cert.validFrom), Date.parse(cert.validTo)];
+      const isCa = cert === longestValidCa;
+      const [validFromMs, validToMs] = [Date.parse(cert.validFrom), Date.parse(cert.validTo)];
       // Warn no earlier than the last quarter of the lifetime. Tools routinely renew a short-lived
       // certificate after two thirds of its lifetime, and that should cause no warning.
-      const noticeMs = Math.min(
+      const warningPeriodMs = Math.min(
         EXPIRY_WARNING_MS[isCa ? "ca" : "certificate"],
-        (toMs - fromMs) / 4,
+        (validToMs - validFromMs) / 4,
       );
-      if (toMs - nowMs > noticeMs) return [];
+      if (validToMs - nowMs > warningPeriodMs) return [];
       const subject = isCa ? "the cluster's CA" : "the certificate in these credentials";
       const remedy = isCa ? "quorate key rotate --help" : NEW_CREDENTIALS_COMMAND;
-      return { code: "certificateExpiry", text: describeExpiry(subject, toMs, nowMs), remedy };
+      return { code: "certificateExpiry", text: describeExpiry(subject, validToMs, nowMs), remedy };
     },
   );
 }

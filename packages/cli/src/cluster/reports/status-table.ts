@@ -58,16 +58,16 @@ function roleCell({ role, memberRole }: NodeReport): string {
 }
 
 function statusRow(node: NodeReport, { paint, hints }: Printer): string[] {
-  const isHidden = node.answer.kind === "answered" && isRedacted(node.answer.status);
+  const isStatusRedacted = node.answer.kind === "answered" && isRedacted(node.answer.status);
   return [
     node.id,
     paint(HEALTH_TONES[node.health], node.health),
     node.role === "leader" ? paint("strong", "leader") : roleCell(node),
     numberCell(node.term),
     numberCell(node.commitIndex),
-    numberCell(isHidden ? null : node.lastLogIndex),
+    numberCell(isStatusRedacted ? null : node.lastLogIndex),
     numberCell(node.behind),
-    numberCell(isHidden ? null : node.snapshotIndex),
+    numberCell(isStatusRedacted ? null : node.snapshotIndex),
     node.leaderId ?? "-",
     hints.rewrite(node.note),
   ];
@@ -78,20 +78,20 @@ export function statusTable(report: ClusterReport, printer: Printer): Table {
   return { columns: COLUMNS, rows: report.nodes.map((node) => statusRow(node, printer)) };
 }
 
-const SIGN_TONES = { "✓": "good", "!": "warning", "✗": "bad" } as const;
+const HEALTH_SYMBOL_TONES = { "✓": "good", "!": "warning", "✗": "bad" } as const;
 
 /** The health of the cluster, with the commands that repair it. */
 export function healthLine(report: ClusterReport, paint: Painter, hints: Hints): string {
   const { sign, text } = describeHealth(report);
   const repairs = repairCommands(report.nodes);
-  const repair = repairs.length === 0 ? "" : `   Repair: ${hints.rewrite(repairs.join("; "))}`;
+  const repairHint = repairs.length === 0 ? "" : `   Repair: ${hints.rewrite(repairs.join("; "))}`;
   const advice = mountAdvice(report.nodes);
   const mountHint = advice === null ? "" : `${advice}. `;
-  const lastResort =
+  const recoverHint =
     report.isQuorumLost && !repairs.includes("quorate recover")
       ? hints.rewrite(`\n  ${mountHint}If the missing members are gone for good: quorate recover`)
       : "";
-  return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}${lastResort}`;
+  return `${paint(HEALTH_SYMBOL_TONES[sign], sign)} ${text}${repairHint}${recoverHint}`;
 }
 
 function nodeFields(node: NodeReport): JsonValue {
@@ -111,7 +111,7 @@ function nodeFields(node: NodeReport): JsonValue {
     via: relayEndpoint(node),
     process: node.localState,
     status: node.answer.kind === "answered" ? statusFields(node) : null,
-    starting: startFields(node.starting ?? null),
+    starting: startProgressFields(node.starting ?? null),
     waitingFor: node.waiting?.reason ?? null,
   };
 }
@@ -119,7 +119,7 @@ function nodeFields(node: NodeReport): JsonValue {
 /**
  * Startup progress in JSON. Null if the node is listening, is down, or has reported no progress.
  */
-export function startFields(starting: StartProgress | null): JsonValue {
+export function startProgressFields(starting: StartProgress | null): JsonValue {
   return starting === null ? null : { percent: starting.percent, doing: starting.doing };
 }
 

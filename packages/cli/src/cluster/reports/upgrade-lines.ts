@@ -62,9 +62,9 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
   );
   const isMixed = versions.length > 1;
   const lines = isMixed ? [`Mixed versions: ${versions.join("; ")}.`] : [];
-  const held = heldFormat(statuses);
-  if (held !== null) {
-    const next = isMixed ? "When all run the new version" : "Next";
+  const heldFormatVersion = heldFormat(statuses);
+  if (heldFormatVersion !== null) {
+    const nextStepLabel = isMixed ? "When all run the new version" : "Next";
     const finishingIds = statuses.filter(isFinishingUpgrade).map(({ nodeId }) => nodeId);
     // Promise a rollback only if all members replied, because `finish-upgrade` may have begun on
     // one that is down.
@@ -72,14 +72,14 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
       statuses.length < report.members.length
         ? "the nodes that replied can go back, unless a finish was attempted"
         : "every node can go back";
-    const state =
+    const upgradeStateText =
       finishingIds.length > 0
         ? `a finish has begun, so ${finishingIds.join(", ")} cannot go back`
-        : `format ${held} is held, so ${rollbackText}`;
+        : `format ${heldFormatVersion} is held, so ${rollbackText}`;
     lines.push(
-      `Unfinished upgrade: ${state}.   ${next}: ${hints.rewrite("quorate finish-upgrade")}`,
+      `Unfinished upgrade: ${upgradeStateText}.   ${nextStepLabel}: ${hints.rewrite("quorate finish-upgrade")}`,
     );
-  } else if (isMixed && hasFormatToEnable(statuses)) {
+  } else if (isMixed && supportsNewerFormatThanInUse(statuses)) {
     lines.push(
       "The upgrade is not held: it becomes final when the last member is upgraded. See docs/guides/upgrading.md.",
     );
@@ -87,7 +87,7 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
   return lines.map((line) => `${paint("warning", "!")} ${line}`);
 }
 
-function hasFormatToEnable(statuses: readonly NodeStatus[]): boolean {
+function supportsNewerFormatThanInUse(statuses: readonly NodeStatus[]): boolean {
   const highest = (field: "format" | "newestFormat"): number =>
     Math.max(0, ...statuses.map((status) => status[field] ?? 0));
   return highest("newestFormat") > highest("format");

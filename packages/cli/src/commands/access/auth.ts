@@ -1,4 +1,4 @@
-import { changeAccess, readAccess } from "../../access/access-requests.ts";
+import { changeAccessAndPrint, readAccess } from "../../access/access-requests.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { jsonCount } from "../../output/json.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -52,7 +52,7 @@ export function addAuthCommand({ program, runAction }: CommandLine): void {
     auth
       .command(name)
       .summary(summary)
-      .action(() => runAction((context) => changeAccess(context, [{ kind }], message)));
+      .action(() => runAction((context) => changeAccessAndPrint(context, [{ kind }], message)));
   }
   auth
     .command("ca")

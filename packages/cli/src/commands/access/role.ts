@@ -3,7 +3,7 @@ import type { Command } from "commander";
 
 import {
   accessNameArgument,
-  changeAccess,
+  changeAccessAndPrint,
   findRole,
   readAccess,
 } from "../../access/access-requests.ts";
@@ -41,11 +41,13 @@ async function getRole(context: CommandContext, name: string): Promise<void> {
   const builtIn = BUILT_IN_ROLES.find((one) => one === name);
   const permissions = builtIn === undefined ? findRole(info, name).permissions : [];
   const users = info.users.filter(({ roles }) => roles.includes(name)).map((user) => user.name);
-  const rights =
+  const permissionLines =
     builtIn === undefined
       ? permissions.map((permission) => `May: ${permissionText(permission)}`)
       : [`Built in: ${BUILT_IN_ROLE_TEXTS[builtIn]}`];
-  context.printer.line([`Role ${name}`, ...rights, ["Users:", ...users].join(" ")].join("\n"));
+  context.printer.line(
+    [`Role ${name}`, ...permissionLines, ["Users:", ...users].join(" ")].join("\n"),
+  );
   context.printer.document("Role", {
     name,
     isBuiltIn: builtIn !== undefined,
@@ -76,39 +78,43 @@ async function listRoles(context: CommandContext): Promise<void> {
 }
 
 export function addRoleCommand({ program, runAction }: CommandLine): void {
-  const roles = program
+  const roleCommand = program
     .command("role")
     .summary("manage roles, which hold permissions on keys")
     .description("A user may do whatever any of its roles allows, and nothing else.")
     .addHelpText("after", EXAMPLES)
     .helpCommand(false);
-  const withRole = (name: string, summary: string): Command =>
-    roles
+  const addRoleSubcommand = (name: string, summary: string): Command =>
+    roleCommand
       .command(name)
       .summary(summary)
       .argument("<role>", "the role's name", accessNameArgument("role"));
-  withRole("add", "add a role without permissions").action((role: string) =>
+  addRoleSubcommand("add", "add a role without permissions").action((role: string) =>
     runAction((context) =>
-      changeAccess(context, [{ kind: "addRole", role }], `Role ${role} created`),
+      changeAccessAndPrint(context, [{ kind: "addRole", role }], `Role ${role} created`),
     ),
   );
-  roles
+  roleCommand
     .command("list")
     .summary("list the roles")
     .action(() => runAction(listRoles));
-  withRole("get", "show a role's permissions and users").action((role: string) =>
+  addRoleSubcommand("get", "show a role's permissions and users").action((role: string) =>
     runAction((context) => getRole(context, role)),
   );
-  const grant = withRole("grant-permission", "let a role read or write a key, a prefix or a range");
-  addRangeArguments(grant.argument("<type>", "read, write or readwrite", typeArgument)).action(
-    (role: string, type: PermissionType, key: string, end: string | undefined) =>
-      runAction((context) => {
-        const { keys } = parseKeySelection(key, end, grant.opts<RangeFlags>());
-        const change = { kind: "grantPermission", role, type, keys } as const;
-        return changeAccess(context, [change], `Role ${role} updated`);
-      }),
+  const grantCommand = addRoleSubcommand(
+    "grant-permission",
+    "let a role read or write a key, a prefix or a range",
   );
-  addRangeArguments(withRole("revoke-permission", "take a permission from a role")).action(
+  addRangeArguments(
+    grantCommand.argument("<type>", "read, write or readwrite", typeArgument),
+  ).action((role: string, type: PermissionType, key: string, end: string | undefined) =>
+    runAction((context) => {
+      const { keys } = parseKeySelection(key, end, grantCommand.opts<RangeFlags>());
+      const change = { kind: "grantPermission", role, type, keys } as const;
+      return changeAccessAndPrint(context, [change], `Role ${role} updated`);
+    }),
+  );
+  addRangeArguments(addRoleSubcommand("revoke-permission", "take a permission from a role")).action(
     (role: string, key: string, end: string | undefined, flags: RangeFlags) =>
       runAction((context) => {
         const change = {
@@ -116,12 +122,12 @@ export function addRoleCommand({ program, runAction }: CommandLine): void {
           role,
           keys: parseKeySelection(key, end, flags).keys,
         } as const;
-        return changeAccess(context, [change], `Permission is revoked from role ${role}`);
+        return changeAccessAndPrint(context, [change], `Permission is revoked from role ${role}`);
       }),
   );
-  withRole("delete", "delete a role, and take it from its users").action((role: string) =>
+  addRoleSubcommand("delete", "delete a role, and take it from its users").action((role: string) =>
     runAction((context) =>
-      changeAccess(context, [{ kind: "deleteRole", role }], `Role ${role} deleted`),
+      changeAccessAndPrint(context, [{ kind: "deleteRole", role }], `Role ${role} deleted`),
     ),
   );
 }

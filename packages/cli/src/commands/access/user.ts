@@ -16,10 +16,10 @@ import { decodeFile } from "@quorate/wire/text";
 
 import {
   accessNameArgument,
-  changeAccess,
+  changeAccessAndPrint,
   findUser,
   readAccess,
-  requestChanges,
+  sendAccessChanges,
 } from "../../access/access-requests.ts";
 import {
   recordedCertificates,
@@ -27,7 +27,7 @@ import {
   isoTime,
   unrecordedPeriods,
   permissionText,
-  unrecordedText,
+  unrecordedPeriodText,
   userJson,
 } from "../../access/access-text.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
@@ -36,7 +36,7 @@ import { CommandError } from "../../shell/errors.ts";
 import type { NewCredentials } from "../../access/new-credentials.ts";
 import { jsonCount } from "../../output/json.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { describeKey, exactBytes } from "../../keys/key-argument.ts";
+import { describeKey, rawArgumentBytes } from "../../keys/key-argument.ts";
 import { rejectFolderAsStdin } from "../../input/input-file.ts";
 import { askSecret } from "../../input/password.ts";
 
@@ -53,7 +53,7 @@ Examples:
 const parseUserName = accessNameArgument("user");
 
 async function deleteUser(context: CommandContext, user: string): Promise<void> {
-  await changeAccess(
+  await changeAccessAndPrint(
     context,
     userDeletion(await readAccess(context), user),
     `User ${user} deleted`,
@@ -65,9 +65,9 @@ async function setPassword(
   user: string,
   flags: PasswordFlags,
 ): Promise<void> {
-  const password = await newPassword(context, flags, { isOptional: false });
+  const password = await obtainNewPassword(context, flags, { isOptional: false });
   const message = password === null ? "Password removed" : "Password updated";
-  await changeAccess(context, [{ kind: "setPassword", user, password }], message);
+  await changeAccessAndPrint(context, [{ kind: "setPassword", user, password }], message);
 }
 
 /**
@@ -94,7 +94,7 @@ async function revokeCertificate(
       ? ""
       : " (it has no record, so check that the serial is right)";
   const message = `Certificate ${normalizedSerial} of user ${user} revoked${note}`;
-  await changeAccess(context, [{ kind: "revokeCertificate", user, serial }], message);
+  await changeAccessAndPrint(context, [{ kind: "revokeCertificate", user, serial }], message);
 }
 
 /**
@@ -115,7 +115,7 @@ function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
     ),
     `Password: ${user.hasPassword ? "set" : "none"}`,
     ...certificates,
-    ...unrecordedPeriods(user).map((period) => unrecordedText(user, period)),
+    ...unrecordedPeriods(user).map((period) => unrecordedPeriodText(user, period)),
     ...user.revokedSerials.map((serial) => `Revoked: ${serial}`),
   ];
 }
@@ -135,14 +135,17 @@ async function listUsers(context: CommandContext): Promise<void> {
     rows: users.map((user) => {
       const { name, roles, hasPassword } = user;
       const certificates = recordedCertificates(user);
-      const endMs = Math.max(0, ...certificates.map(({ expiresAtMs }) => expiresAtMs));
-      const unrecorded = unrecordedPeriods(user).length === 0 ? "" : " + unrecorded";
-      const login = [hasPassword ? "yes" : "no", `${certificates.length}${unrecorded}`];
+      const latestExpiryMs = Math.max(0, ...certificates.map(({ expiresAtMs }) => expiresAtMs));
+      const unrecordedSuffix = unrecordedPeriods(user).length === 0 ? "" : " + unrecorded";
+      const credentialCells = [
+        hasPassword ? "yes" : "no",
+        `${certificates.length}${unrecordedSuffix}`,
+      ];
       return [
         name,
         roles.length === 0 ? "-" : roles.join(","),
-        ...login,
-        endMs === 0 ? "-" : dayText(endMs),
+        ...credentialCells,
+        latestExpiryMs === 0 ? "-" : dayText(latestExpiryMs),
       ];
     }),
   });
@@ -151,7 +154,7 @@ async function listUsers(context: CommandContext): Promise<void> {
 
 function addCreationCommands(user: Command, { runAction }: CommandLine): void {
   const outHelp = "write the credentials to this file; - is standard output";
-  const withDays = (command: Command): Command =>
+  const addDaysOption = (command: Command): Command =>
     command.option(
       "--days <n>",
       "how long the certificate is valid (default 1826)",
@@ -167,7 +170,7 @@ function addCreationCommands(user: Command, { runAction }: CommandLine): void {
   add
     .option("--role <role>", "grant this role; repeatable", collect)
     .option("--out <file>", outHelp);
-  addPasswordFlags(withDays(add), "do not ask for a password; implied by --out").action(
+  addPasswordFlags(addDaysOption(add), "do not ask for a password; implied by --out").action(
     (name: string, flags: AddFlags) => runAction((context) => addUser(context, name, flags)),
   );
   const renew = user
@@ -175,13 +178,13 @@ function addCreationCommands(user: Command, { runAction }: CommandLine): void {
     .summary("issue another certificate; the older ones stay valid")
     .argument("<user>", "the user's name", parseUserName)
     .requiredOption("--out <file>", outHelp);
-  withDays(renew).action((name: string, flags: CredentialsFlags) =>
+  addDaysOption(renew).action((name: string, flags: CredentialsFlags) =>
     runAction((context) => renewCredentials(context, name, flags)),
   );
 }
 
-export function addUserCommand(line: CommandLine): void {
-  const { program, runAction } = line;
+export function addUserCommand(commandLine: CommandLine): void {
+  const { program, runAction } = commandLine;
   const user = program
     .command("user")
     .summary("manage users and their credentials")
@@ -190,38 +193,42 @@ export function addUserCommand(line: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .helpCommand(false);
-  const withUser = (name: string, summary: string): Command =>
+  const addPerUserSubcommand = (name: string, summary: string): Command =>
     user.command(name).summary(summary).argument("<user>", "the user's name", parseUserName);
-  addCreationCommands(user, line);
+  addCreationCommands(user, commandLine);
   user
     .command("list")
     .summary("list the users")
     .action(() => runAction(listUsers));
-  withUser("get", "show a user's roles, permissions and certificates")
+  addPerUserSubcommand("get", "show a user's roles, permissions and certificates")
     .option("--detail", "accepted for etcdctl; the details are always shown")
     .action((name: string) => runAction((context) => getUser(context, name)));
-  addPasswordFlags(withUser("passwd", "change a user's password"), "remove the password").action(
-    (name: string, flags: PasswordFlags) =>
-      runAction((context) => setPassword(context, name, flags)),
+  addPasswordFlags(
+    addPerUserSubcommand("passwd", "change a user's password"),
+    "remove the password",
+  ).action((name: string, flags: PasswordFlags) =>
+    runAction((context) => setPassword(context, name, flags)),
   );
   for (const [command, kind, summary, verb] of [
     ["grant-role", "grantRole", "give a role to a user", "granted to"],
     ["revoke-role", "revokeRole", "take a role from a user", "revoked from"],
   ] as const) {
-    withUser(command, summary)
+    addPerUserSubcommand(command, summary)
       .argument("<role>", "the role's name", accessNameArgument("role"))
       .action((name: string, role: string) => {
         const text = `Role ${role} is ${verb} user ${name}`;
-        return runAction((context) => changeAccess(context, [{ kind, user: name, role }], text));
+        return runAction((context) =>
+          changeAccessAndPrint(context, [{ kind, user: name, role }], text),
+        );
       });
   }
-  withUser("revoke-certificate", "make one of a user's certificates invalid")
+  addPerUserSubcommand("revoke-certificate", "make one of a user's certificates invalid")
     .argument("<serial>", "its serial number, as `user get` shows it")
     .option("--own-ca", "your own CA issued it, so the cluster has no record of it", false)
     .action((name: string, serial: string, flags: { readonly ownCa: boolean }) =>
       runAction((context) => revokeCertificate(context, name, serial, flags)),
     );
-  withUser("delete", "delete a user, and end its watches").action((name: string) =>
+  addPerUserSubcommand("delete", "delete a user, and end its watches").action((name: string) =>
     runAction((context) => deleteUser(context, name)),
   );
 }
@@ -259,7 +266,10 @@ function permissionsByPrefix(flags: AddFlags): Map<string, PermissionType> {
 }
 
 /** The changes that create a role for this user alone, with permissions on `prefixes`. */
-function ownRoleChanges(user: string, prefixes: ReadonlyMap<string, PermissionType>): AuthChange[] {
+function changesForPersonalRole(
+  user: string,
+  prefixes: ReadonlyMap<string, PermissionType>,
+): AuthChange[] {
   if (prefixes.size === 0) return [];
   const role = ownRoleOf(user);
   if (!isAccessName(role)) {
@@ -269,7 +279,7 @@ function ownRoleChanges(user: string, prefixes: ReadonlyMap<string, PermissionTy
     );
   }
   const grants = [...prefixes].map(([text, type]): AuthChange => {
-    const keys = { prefix: exactBytes(text, "key") };
+    const keys = { prefix: rawArgumentBytes(text, "key") };
     return { kind: "grantPermission", role, type, keys };
   });
   return [{ kind: "addRole", role }, ...grants, { kind: "grantRole", user, role }];
@@ -302,9 +312,9 @@ interface UserUpdate {
 async function commitUserUpdate(context: CommandContext, update: UserUpdate): Promise<void> {
   const { printer } = context;
   const { user, changes, credentials, outputLines } = update;
-  const records: AuthChange[] =
+  const certificateChanges: AuthChange[] =
     credentials === null ? [] : [{ kind: "addCertificate", user, certificate: credentials.record }];
-  const accessRevision = await requestChanges(context, [...changes, ...records]);
+  const accessRevision = await sendAccessChanges(context, [...changes, ...certificateChanges]);
   const fields = { user, accessRevision: jsonCount(accessRevision) };
   if (credentials === null) {
     printer.line(outputLines.join("\n"));
@@ -318,39 +328,42 @@ async function commitUserUpdate(context: CommandContext, update: UserUpdate): Pr
     printer.note([...outputLines, expiryText].join("\n"));
     return;
   }
-  const next = `Keep ${out} secret, and start the program with QUORATE_CREDENTIALS=${quoteForShell(out)}`;
-  printer.line([...outputLines, expiryText, next].join("\n"));
+  const nextStepText = `Keep ${out} secret, and start the program with QUORATE_CREDENTIALS=${quoteForShell(out)}`;
+  printer.line([...outputLines, expiryText, nextStepText].join("\n"));
   const expiresAt = isoTime(record.expiresAtMs);
   printer.document("UserCredentials", { ...fields, file: out, serial: record.serial, expiresAt });
 }
 
 /** Adds a user, its permissions and its certificate in one step, so a failure leaves nothing behind. */
 async function addUser(context: CommandContext, argument: string, flags: AddFlags): Promise<void> {
-  const [name = "", ...rest] = argument.split(":");
+  const [name = "", ...passwordParts] = argument.split(":");
   const user = parseUserName(name);
   const { out } = flags;
   if (out === undefined && flags.days !== undefined) {
     throw new CommandError("usage", "--days is for a certificate, which needs --out FILE");
   }
   const prefixes = permissionsByPrefix(flags);
-  const personalRoleChanges = ownRoleChanges(user, prefixes);
+  const personalRoleChanges = changesForPersonalRole(user, prefixes);
   const roles = (flags.role ?? []).map(accessNameArgument("role"));
-  const inline = rest.length === 0 ? {} : { inline: rest.join(":") };
-  const password = await newPassword(context, flags, { ...inline, isOptional: out !== undefined });
+  const inline = passwordParts.length === 0 ? {} : { inline: passwordParts.join(":") };
+  const password = await obtainNewPassword(context, flags, {
+    ...inline,
+    isOptional: out !== undefined,
+  });
   const { isAuthEnabled } = await readAccess(context);
   const credentials =
     out === undefined ? null : await newCredentials(context, user, { ...flags, out });
   const grants = roles.map((role): AuthChange => ({ kind: "grantRole", user, role }));
-  const rights = [...prefixes].map(([prefix, type]) => {
+  const permissionLines = [...prefixes].map(([prefix, type]) => {
     const verb = type === "readwrite" ? "read and write" : type;
-    return `It may ${verb} keys that begin with ${describeKey(exactBytes(prefix, "key"))}`;
+    return `It may ${verb} keys that begin with ${describeKey(rawArgumentBytes(prefix, "key"))}`;
   });
   const changes = [{ kind: "addUser", user, password } as const, ...personalRoleChanges, ...grants];
   await commitUserUpdate(context, {
     user,
     changes,
     credentials,
-    outputLines: [`User ${user} created`, ...rights],
+    outputLines: [`User ${user} created`, ...permissionLines],
   });
   const { printer } = context;
   if (personalRoleChanges.length + grants.length === 0) {
@@ -410,41 +423,41 @@ function addPasswordFlags(command: Command, noPasswordHelp: string): Command {
  * @param isOptional if true and no flag gives a password, returns null instead of prompting.
  * @throws CommandError `usage`.
  */
-async function newPassword(
+async function obtainNewPassword(
   context: CommandContext,
   flags: PasswordFlags,
   { inline, isOptional }: { readonly inline?: string; readonly isOptional: boolean },
 ): Promise<string | null> {
   const isPiped = flags.passwordStdin || flags.interactive === "false";
-  const given = [inline, flags.newUserPassword].filter((one) => one !== undefined);
-  if (given.length + Number(isPiped) + Number(!flags.password) > 1) {
+  const commandLinePasswords = [inline, flags.newUserPassword].filter((one) => one !== undefined);
+  if (commandLinePasswords.length + Number(isPiped) + Number(!flags.password) > 1) {
     throw new CommandError("usage", "give the password in one way only, or --no-password");
   }
-  const password = isPiped ? await readPiped(context) : given[0];
-  if (password !== undefined) return nonEmpty(password);
-  return !flags.password || isOptional ? null : await prompt(context);
+  const password = isPiped ? await readPasswordFromStdin(context) : commandLinePasswords[0];
+  if (password !== undefined) return requireNonEmptyPassword(password);
+  return !flags.password || isOptional ? null : await promptForPassword(context);
 }
 
-async function readPiped({ stdin }: CommandContext): Promise<string> {
+async function readPasswordFromStdin({ stdin }: CommandContext): Promise<string> {
   rejectFolderAsStdin(stdin);
   const password = decodeFile(await buffer(stdin))?.replace(/[\r\n]+$/u, "");
   if (password !== undefined && !/[\r\n]/u.test(password)) return password;
   throw new CommandError("usage", "standard input must be one line of text: the password");
 }
 
-async function prompt(context: CommandContext): Promise<string> {
+async function promptForPassword(context: CommandContext): Promise<string> {
   if (context.stdin.isTTY !== true) {
     throw new CommandError("usage", "no password was given", {
       why: ["stdin is not a terminal, so the command cannot prompt"],
       try: ["add --password-stdin", "add --no-password"],
     });
   }
-  const password = nonEmpty(await askSecret(context, "New password: "));
+  const password = requireNonEmptyPassword(await askSecret(context, "New password: "));
   if (password === (await askSecret(context, "Repeat it: "))) return password;
   throw new CommandError("usage", "the two passwords differ: nothing was changed");
 }
 
-function nonEmpty(password: string): string {
+function requireNonEmptyPassword(password: string): string {
   if (password !== "") return password;
   throw new CommandError("usage", "the password is empty", { try: ["add --no-password"] });
 }

@@ -6,10 +6,10 @@ import { runArchiveJob } from "../../restore/archive-job.ts";
 import {
   restorePointFlags,
   noArchiveError,
-  pathIn,
-  pointText,
+  pathInArchive,
+  restorePointText,
   problemText,
-  spanText,
+  restorableSpanText,
   timeText,
 } from "../../restore/archive-wording.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -26,12 +26,16 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   const damage = lineages.flatMap(({ problems }) => problems.filter(({ isGap }) => isGap !== true));
   if (damage.length === 0) printer.line(`✓ ${location} is an intact archive.`);
   for (const { folder, isReplaced, spans, problems } of lineages) {
-    const row = (name: string, text: string): void => printer.line(`  ${name.padEnd(12)} ${text}`);
-    row("lineage", `${pathIn(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`);
-    for (const span of spans) row("restorable", spanText(span));
+    const printRow = (name: string, text: string): void =>
+      printer.line(`  ${name.padEnd(12)} ${text}`);
+    printRow(
+      "lineage",
+      `${pathInArchive(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`,
+    );
+    for (const span of spans) printRow("restorable", restorableSpanText(span));
     for (const problem of problems) {
-      if (problem.isGap === true) row("gap", problem.what);
-      else row("damaged", problemText(location, problem));
+      if (problem.isGap === true) printRow("gap", problem.what);
+      else printRow("damaged", problemText(location, problem));
     }
   }
   printer.document("ArchiveStatus", {
@@ -41,33 +45,35 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   });
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
-  const usable = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
+  const restorableLineages = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
   // An archive can hold several lineages, even of different clusters. For the restore advice,
   // prefer a lineage that has problems and has not been replaced.
   const lineage =
-    usable.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
-    usable.at(-1);
-  const newest = lineage?.spans.at(-1)?.to;
+    restorableLineages.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
+    restorableLineages.at(-1);
+  const newestPoint = lineage?.spans.at(-1)?.to;
   const message = `${location} has missing or damaged parts`;
-  if (lineage === undefined || newest === undefined) {
+  if (lineage === undefined || newestPoint === undefined) {
     throw new CommandError("checkFailed", message, {
       why: [...why, "no revision can be restored"],
     });
   }
-  const from = quoteForShell(pathIn(location, lineage.folder));
+  const quotedLineagePath = quoteForShell(pathInArchive(location, lineage.folder));
   throw new CommandError("checkFailed", message, {
-    why: [...why, `the newest restorable point is ${pointText(newest)}`],
-    try: restorePointFlags(newest).map((flag) => `quorate init --from ${from} ${flag}`),
+    why: [...why, `the newest restorable point is ${restorePointText(newestPoint)}`],
+    try: restorePointFlags(newestPoint).map(
+      (flag) => `quorate init --from ${quotedLineagePath} ${flag}`,
+    ),
   });
 }
 
 function lineageFields(location: string, lineage: CheckedLineage): JsonValue {
   return {
-    path: pathIn(location, lineage.folder),
+    path: pathInArchive(location, lineage.folder),
     replaced: lineage.isReplaced,
     spans: lineage.spans.map(({ from, to }) => ({ from: pointFields(from), to: pointFields(to) })),
     problems: lineage.problems.map(({ name, what, isGap = false }) => ({
-      path: pathIn(location, name),
+      path: pathInArchive(location, name),
       kind: isGap ? "gap" : "damaged",
       message: what,
     })),

@@ -15,7 +15,7 @@ import { clusterSource } from "../../archive/writer/cluster-source.ts";
 import { metricsText, serveMetrics } from "../../archive/writer/metrics-server.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { withHome } from "../../input/input-file.ts";
+import { expandTilde } from "../../input/input-file.ts";
 import { parseAge, rejectMonthUnit } from "../../input/parse-time.ts";
 import { observeProcess, pidNamespaceId, stateOfProcess } from "../../process/process-identity.ts";
 import { formatDuration } from "../../shell/durations.ts";
@@ -27,7 +27,7 @@ interface ArchiveFlags {
   readonly httpListen?: Address;
 }
 
-const RETENTION_MS = 7 * 86_400_000;
+const DEFAULT_RETENTION_MS = 7 * 86_400_000;
 const RETENTION_MIN_MS = 10_000;
 /** After Ctrl-C or SIGTERM, the archiver has this long to flush its buffered changes to the archive. */
 const STOP_GRACE_MS = 3000;
@@ -44,15 +44,19 @@ AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL and HTTPS
 archive is not encrypted. See docs/guides/backup.md.
 `;
 
-async function archive(context: CommandContext, text: string, flags: ArchiveFlags): Promise<void> {
+async function archive(
+  context: CommandContext,
+  targetLocation: string,
+  flags: ArchiveFlags,
+): Promise<void> {
   const { environment, interrupts } = context;
-  const stop = interrupts.claim();
+  const stop = interrupts.enableGracefulStop();
   const abandonController = new AbortController();
   const abandon = abandonController.signal;
   stop.addEventListener("abort", () =>
     setTimeout(() => abandonController.abort(stop.reason), STOP_GRACE_MS).unref(),
   );
-  const target = await openTarget(withHome(text), {
+  const target = await openTarget(expandTilde(targetLocation), {
     environment,
     signal: abandon,
     failsFast: true,
@@ -60,28 +64,28 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
   const progress = initialProgress(performance.now());
   const metrics = (): string => metricsText(progress, performance.now());
   using _ = flags.httpListen === undefined ? null : await serveMetrics(flags.httpListen, metrics);
-  const ports: Omit<ArchiverPorts, "source"> = {
+  const archiverDeps: Omit<ArchiverPorts, "source"> = {
     target,
     progress,
-    retentionMs: flags.retention ?? RETENTION_MS,
+    retentionMs: flags.retention ?? DEFAULT_RETENTION_MS,
     log: (level, message) => log(context, level, message),
     clock: {
       nowMs: () => performance.now(),
       sleep: (ms, signal) => sleep(ms, undefined, { signal }).catch(() => signal.throwIfAborted()),
     },
-    ...thisProcess(),
+    ...processIdentityAndExitCheck(),
   };
-  ports.log("info", `the retention is ${formatRetention(ports.retentionMs)}`);
+  archiverDeps.log("info", `the retention is ${formatRetention(archiverDeps.retentionMs)}`);
   try {
     await sendRequest(context, { isWrite: false }, (client) =>
       runArchiver(
-        { ...ports, source: clusterSource(client, context.options.timeoutMs) },
+        { ...archiverDeps, source: clusterSource(client, context.options.timeoutMs) },
         { stop, abandon },
       ),
     );
   } catch (error) {
     if (error !== stop.reason) throw error;
-    ports.log("info", `stopped; the archive reaches revision ${progress.revision}`);
+    archiverDeps.log("info", `stopped; the archive reaches revision ${progress.revision}`);
   }
 }
 
@@ -94,7 +98,7 @@ function log({ printer }: CommandContext, level: "info" | "warning", message: st
   else printer.error(`${time} warning: ${visibleText(message)}\n`);
 }
 
-function thisProcess(): Pick<ArchiverPorts, "process" | "hasExited"> {
+function processIdentityAndExitCheck(): Pick<ArchiverPorts, "process" | "hasExited"> {
   const { pid } = process;
   const startTime = observeProcess(pid)?.startTime ?? "";
   const currentProcess: WriterProcess = {

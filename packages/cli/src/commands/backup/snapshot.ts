@@ -13,7 +13,7 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
-import { openInput, withHome } from "../../input/input-file.ts";
+import { openInput, expandTilde } from "../../input/input-file.ts";
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { resolveArchive } from "../../restore/archive-job.ts";
@@ -39,17 +39,17 @@ A backup has the current keys, the leases, the users and an application's
 state, all at one revision. It is not encrypted. See docs/guides/backup.md.
 `;
 
-async function readBackup(context: CommandContext, file: string): Promise<BackupSummary> {
+async function checkBackupFile(context: CommandContext, file: string): Promise<BackupSummary> {
   const name = file === "-" ? "standard input" : file;
   const input = await openInput(context, file);
   using progress = new ProgressLine(context.stderr, context.options.quiet);
   let bytes = 0;
   progress.show(() => `checking: ${progressText(bytes, 0)}`);
   try {
-    return await checkBackup(input, (more) => (bytes += more));
+    return await checkBackup(input, (chunkBytes) => (bytes += chunkBytes));
   } catch (error) {
     throw error instanceof BackupError
-      ? unusableBackup(name, error)
+      ? unusableBackupError(name, error)
       : fileFailure(name, "read", error);
   }
 }
@@ -58,7 +58,7 @@ async function printStatus(context: CommandContext, file: string): Promise<void>
   const { printer } = context;
   const archive = resolveArchive(file);
   if (archive !== null) return printArchiveStatus(context, archive);
-  const backup = await readBackup(context, file);
+  const backup = await checkBackupFile(context, file);
   printer.line(`✓ ${file === "-" ? "The input" : file} is a complete, intact backup.`);
   for (const [name, value] of backupRows(backup)) printer.line(`  ${name.padEnd(12)} ${value}`);
   printer.document("SnapshotStatus", backupFields(file, backup));
@@ -113,7 +113,7 @@ async function checkBackup(
 ): Promise<BackupSummary> {
   const program = fileURLToPath(import.meta.resolve("#lab"));
   const child = spawn(process.execPath, [program, "check-backup"]);
-  const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+  const outputOnExit = Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   // Ignore write errors: the helper stops reading as soon as it rejects the file, and its output
   // says why.
   child.stdin.on("error", () => undefined);
@@ -126,7 +126,7 @@ async function checkBackup(
   } finally {
     child.stdin.end();
   }
-  const [stdout, stderr] = await ended;
+  const [stdout, stderr] = await outputOnExit;
   throwIfInterrupted(child.signalCode);
   if (child.exitCode !== 0) {
     const why = [child.signalCode === null ? stderr : `the check was ended by ${child.signalCode}`];
@@ -145,7 +145,7 @@ interface SaveFlags {
  * Error codes meaning that no quorum confirmed the backup to be up to date. `--stale` skips that
  * confirmation.
  */
-const NO_QUORUM: ReadonlySet<string> = new Set(["noLeader", "notLeader", "leadershipLost"]);
+const NO_QUORUM_CODES: ReadonlySet<string> = new Set(["noLeader", "notLeader", "leadershipLost"]);
 
 async function saveSnapshot(
   context: CommandContext,
@@ -160,7 +160,7 @@ async function saveSnapshot(
     });
   }
   if (file === "") throw new CommandError("usage", "the file name is empty");
-  const began = performance.now();
+  const startedAtMs = performance.now();
   // If the stdout pipe closes, the process exits at once with `process.exitCode`. So keep that code
   // at "failed" during the transfer, or a truncated backup would look like success.
   const { exitCode } = process;
@@ -168,7 +168,7 @@ async function saveSnapshot(
   const backup = await downloadBackup(context, file, flags).finally(() => {
     process.exitCode = exitCode;
   });
-  const took = formatDuration(performance.now() - began);
+  const took = formatDuration(performance.now() - startedAtMs);
   const summary = `${backupText(backup)}, from ${backup.header.node} in ${took}`;
   if (file === "-") printer.note(`✓ Wrote a backup: ${summary}.`);
   else printer.line(`✓ Saved ${file}: ${summary}.`);
@@ -184,25 +184,26 @@ async function downloadBackup(
   flags: SaveFlags,
 ): Promise<BackupSummary> {
   const { interrupts, printer, stderr, options } = context;
-  const signal = interrupts.claim();
-  using line = new ProgressLine(stderr, options.quiet);
+  const signal = interrupts.enableGracefulStop();
+  using progressLine = new ProgressLine(stderr, options.quiet);
   const latest: { progress: BackupProgress | null } = { progress: null };
   const onProgress = (progress: BackupProgress): void => {
     const previousEndpoint = latest.progress?.endpoint ?? progress.endpoint;
     if (previousEndpoint !== progress.endpoint) {
-      line.printAbove(() =>
+      progressLine.printAbove(() =>
         printer.note(`${previousEndpoint} failed; starting again from ${progress.endpoint}`),
       );
     }
     if (progress.isDisputed === true && latest.progress?.isDisputed !== true) {
       const warning =
         "warning: the members' states differ, and no majority shows which is right, so the backup may lack acknowledged writes: see quorate status";
-      line.printAbove(() => printer.note(warning));
+      progressLine.printAbove(() => printer.note(warning));
     }
     latest.progress = progress;
   };
-  line.show(() => describeProgress(latest.progress));
-  const target = file === "-" ? (chunk: Uint8Array) => writeOut(context, chunk) : withHome(file);
+  progressLine.show(() => describeProgress(latest.progress));
+  const target =
+    file === "-" ? (chunk: Uint8Array) => writeToStdout(context, chunk) : expandTilde(file);
   const consistency = flags.stale ? "stale" : "linearizable";
   try {
     return await sendRequest(context, { isWrite: false }, (client) =>
@@ -224,7 +225,7 @@ async function downloadBackup(
  * Resolves once the operating system has accepted the chunk, so that success is not reported before
  * the last chunk is written.
  */
-function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promise<void> {
+function writeToStdout({ stdout, printer }: CommandContext, chunk: Uint8Array): Promise<void> {
   if (!(stdout instanceof Writable)) return printer.writeAndDrain(chunk);
   return new Promise((resolve) => {
     stdout.write(chunk, (error) => {
@@ -241,7 +242,7 @@ function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promi
  */
 function lacksQuorum(error: unknown): boolean {
   if (!(error instanceof CommandError) || error.remedies.includes("quorate init")) return false;
-  return error.cause instanceof RequestError && NO_QUORUM.has(error.cause.code);
+  return error.cause instanceof RequestError && NO_QUORUM_CODES.has(error.cause.code);
 }
 
 function describeProgress(progress: BackupProgress | null): string {
@@ -306,10 +307,10 @@ function backupText({ header, sizeBytes }: BackupSummary): string {
 }
 
 function backupRows({ id, header, sizeBytes }: BackupSummary): [string, string][] {
-  const stale = header.isStale ? ", with --stale: acknowledged writes may be missing" : "";
+  const staleWarning = header.isStale ? ", with --stale: acknowledged writes may be missing" : "";
   return [
     ["cluster", header.clusterId],
-    ["taken", `${timeText(header.timeMs)} from ${header.node}${stale}`],
+    ["taken", `${timeText(header.timeMs)} from ${header.node}${staleWarning}`],
     ["revision", `${header.revision} (log index ${header.index}, term ${header.term})`],
     ["keys", String(header.keys)],
     ["leases", String(header.leases)],
@@ -336,7 +337,7 @@ const NEXT_STEPS: Readonly<Record<BackupError["code"], readonly string[]>> = {
 };
 
 /** Explains why `file` is not a usable backup. */
-function unusableBackup(file: string, error: BackupError): CommandError {
+function unusableBackupError(file: string, error: BackupError): CommandError {
   return new CommandError("checkFailed", `${file} cannot be used: ${error.message}`, {
     try: NEXT_STEPS[error.code],
     cause: error,

@@ -10,7 +10,7 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { exitCodeOf, type ExitReason } from "../../shell/exit-codes.ts";
-import { withHome } from "../../input/input-file.ts";
+import { expandTilde } from "../../input/input-file.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -27,34 +27,48 @@ database to the temporary folder. verify needs about as much memory as the node.
 Exit code 0: intact. 8: damaged. 3: not a data directory. 9: a node is using it.
 `;
 
-type Job = "inspect" | "verify";
+type Subcommand = "inspect" | "verify";
 
-const INTACT_MESSAGES: Readonly<Record<Job, string>> = {
+const INTACT_MESSAGES: Readonly<Record<Subcommand, string>> = {
   inspect: "No damage found. quorate data verify also checks the snapshot's content.",
   verify: "✓ The directory is intact.",
 };
 
-async function examine(context: CommandContext, job: Job, path: string): Promise<number> {
-  const directory = resolve(withHome(path));
+async function examineAndPrint(
+  context: CommandContext,
+  subcommand: Subcommand,
+  path: string,
+): Promise<number> {
+  const directory = resolve(expandTilde(path));
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   let activity = "reading the log";
   progress.show(() => activity);
-  const report = await examineDirectory(job, directory, context.interrupts.claim(), (percent) => {
-    activity = `loading the store: ${percent} %`;
-  }).finally(() => progress.end());
-  print(context.printer, job, directory, report);
+  const report = await examineDirectory(
+    subcommand,
+    directory,
+    context.interrupts.enableGracefulStop(),
+    (percent) => {
+      activity = `loading the store: ${percent} %`;
+    },
+  ).finally(() => progress.end());
+  print(context.printer, subcommand, directory, report);
   return exitCodeOf(report.verdict === "intact" ? "done" : "checkFailed");
 }
 
-function print(printer: Printer, job: Job, directory: string, report: DirectoryReport): void {
+function print(
+  printer: Printer,
+  subcommand: Subcommand,
+  directory: string,
+  report: DirectoryReport,
+): void {
   const { verdict, problem, facts, advice } = report;
   const width = Math.max(...facts.map(({ label }) => label.length));
   for (const { label, text } of facts) printer.line(`${label.padEnd(width)}  ${text}`);
   printer.line("");
-  printer.line(problem === null ? INTACT_MESSAGES[job] : `✗ ${problem}`);
+  printer.line(problem === null ? INTACT_MESSAGES[subcommand] : `✗ ${problem}`);
   for (const line of advice) printer.line(`  ${line}`);
   const fields = Object.fromEntries(facts.flatMap((fact) => Object.entries(fact.fields)));
-  const kind = job === "verify" ? "DataVerification" : "DataInspection";
+  const kind = subcommand === "verify" ? "DataVerification" : "DataInspection";
   printer.document(kind, { directory, verdict, problem, ...fields, advice });
 }
 
@@ -65,15 +79,17 @@ export function addDataCommand({ program, runAction }: CommandLine): void {
     .description("Examines the data directory of a stopped node, without changing it.")
     .addHelpText("after", EXAMPLES)
     .helpCommand(false);
-  const add = (job: Job, summary: string): unknown =>
+  const addSubcommand = (subcommand: Subcommand, summary: string): unknown =>
     data
-      .command(job)
+      .command(subcommand)
       .summary(summary)
       .argument("<directory>", "the node's data-dir")
       .addHelpText("after", EXAMPLES)
-      .action((directory: string) => runAction((context) => examine(context, job, directory)));
-  add("inspect", "show the node's identity, members, term and log");
-  add("verify", "check every checksum, and rebuild the store in memory");
+      .action((directory: string) =>
+        runAction((context) => examineAndPrint(context, subcommand, directory)),
+      );
+  addSubcommand("inspect", "show the node's identity, members, term and log");
+  addSubcommand("verify", "check every checksum, and rebuild the store in memory");
 }
 
 /**
@@ -107,7 +123,7 @@ const EXIT_REASONS: Readonly<Record<string, ExitReason>> = {
  * includes the node's storage code.
  */
 async function examineDirectory(
-  job: Job,
+  subcommand: Subcommand,
   directory: string,
   signal: AbortSignal,
   onPercent: (percent: number) => void,
@@ -115,7 +131,7 @@ async function examineDirectory(
   const scratch = createPrivateTempFolder();
   try {
     const program = fileURLToPath(import.meta.resolve("#lab"));
-    const child = spawn(process.execPath, [program, job, directory, scratch], {
+    const child = spawn(process.execPath, [program, subcommand, directory, scratch], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
     });
     let [stdout, stderr] = ["", ""];
@@ -127,8 +143,8 @@ async function examineDirectory(
     signal.throwIfAborted();
     throwIfInterrupted(child.signalCode);
     if (child.exitCode !== 0) {
-      const killed = `the check was ended by ${child.signalCode}; it may have run out of memory`;
-      const why = [child.signalCode === null ? stderr : killed];
+      const killedMessage = `the check was ended by ${child.signalCode}; it may have run out of memory`;
+      const why = [child.signalCode === null ? stderr : killedMessage];
       throw new CommandError("failed", `${directory} could not be examined`, { why });
     }
     const result = JSON.parse(stdout) as { report: DirectoryReport } | { refusal: Refusal };

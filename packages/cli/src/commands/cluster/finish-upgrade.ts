@@ -42,15 +42,15 @@ async function finishUpgrade(context: CommandContext, isConfirmed: boolean): Pro
   const { printer } = context;
   const target = resolveTarget(context);
   await requireUpgradedMembers(context, target);
-  const send = (dryRun: boolean) =>
+  const sendFinishUpgrade = (dryRun: boolean) =>
     sendRequestTo(context, target, { isWrite: !dryRun }, (client) =>
       client.finishUpgrade({ dryRun }),
     );
-  let result = await send(true);
+  let result = await sendFinishUpgrade(true);
   if (result.format > result.previousFormat) {
     const question = `Enable format ${result.format}? This cannot be undone: no node can go back to the previous version.`;
     await confirm(context, question, isConfirmed);
-    result = await send(false);
+    result = await sendFinishUpgrade(false);
   }
   const { format, previousFormat } = result;
   const isChanged = format > previousFormat;

@@ -7,7 +7,7 @@ import { jsonCount, type JsonValue } from "../../output/json.ts";
 import {
   type BackupArgument,
   openBackupArgument,
-  unreadableBackup,
+  toUnreadableBackupError,
 } from "../../restore/backup-argument.ts";
 import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";
@@ -61,7 +61,7 @@ function printResult(
   { printer }: CommandContext,
   { isNew, leader, waiting }: InitResult,
   outcomeText: string,
-  fields: Readonly<Record<string, JsonValue>> = {},
+  extraJsonFields: Readonly<Record<string, JsonValue>> = {},
 ): void {
   const { clusterId, nodeId, currentTerm } = leader;
   const members = leader.members.map(({ id }) => id);
@@ -76,7 +76,7 @@ function printResult(
     term: jsonCount(currentTerm),
     members,
     waiting: isNew ? [] : waiting,
-    ...fields,
+    ...extraJsonFields,
   });
 }
 
@@ -115,7 +115,7 @@ async function restore(
     );
   } catch (error) {
     throw initFailure(
-      unreadableBackup(path, error),
+      toUnreadableBackupError(path, error),
       `quorate init --from ${quoteForShell(path)}${backup.pointInTimeFlag}`,
     );
   } finally {
@@ -142,11 +142,14 @@ export function addInitCommand({ program, runAction }: CommandLine): void {
     );
 }
 
-function failureAdvice(command: string): AdviceByErrorCode {
-  const replaceDataAdvice = `stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`;
+function failureAdvice(retryCommand: string): AdviceByErrorCode {
+  const replaceDataAdvice = `stop every node, move the files out of its data directory, start it with auto-join, and run ${retryCommand} again`;
   return {
-    unreachable: ["unreachable", `start every node of initial-cluster, then run ${command} again`],
-    noLeader: ["checkFailed", "quorate status", `${command} --timeout 2m`],
+    unreachable: [
+      "unreachable",
+      `start every node of initial-cluster, then run ${retryCommand} again`,
+    ],
+    noLeader: ["checkFailed", "quorate status", `${retryCommand} --timeout 2m`],
     refused: ["failed", "quorate status"],
     denied: [
       "denied",
@@ -169,16 +172,16 @@ function failureAdvice(command: string): AdviceByErrorCode {
       `to replace that data: ${replaceDataAdvice}`,
       "quorate recover   (if the cluster has lost its quorum, this keeps more than a backup has)",
     ],
-    unusable: ["failed", `correct that, then run ${command} again`],
+    unusable: ["failed", `correct that, then run ${retryCommand} again`],
   };
 }
 
 /**
- * Converts an `InitError` to the error to show. `command` is the command line to suggest for a
+ * Converts an `InitError` to the error to show. `retryCommand` is the command line to suggest for a
  * retry. Returns other errors unchanged.
  */
-function initFailure(error: unknown, command: string): unknown {
+function initFailure(error: unknown, retryCommand: string): unknown {
   if (!(error instanceof InitError)) return error;
-  const [reason, ...remedies] = failureAdvice(command)[error.code];
+  const [reason, ...remedies] = failureAdvice(retryCommand)[error.code];
   return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
 }

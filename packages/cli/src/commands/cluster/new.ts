@@ -60,7 +60,7 @@ interface NewOptions extends Pick<
   readonly update: boolean;
 }
 
-function usage(what: string, ...remedies: string[]): CommandError {
+function usageError(what: string, ...remedies: string[]): CommandError {
   return new CommandError("usage", what, { try: [...remedies, "quorate new --help"] });
 }
 
@@ -68,16 +68,16 @@ function usage(what: string, ...remedies: string[]): CommandError {
 function checkFlags({ clusterId }: DeploymentRequest, options: NewOptions): void {
   if (!isIdentifier(clusterId)) {
     const rule = "1 to 64 characters (A-Z a-z 0-9 . _ -), starting with a letter or digit";
-    throw usage(
+    throw usageError(
       `"${clusterId}" is not a cluster name of ${rule}`,
       "quorate new prod HOST1 HOST2 HOST3",
     );
   }
-  if (options.compose && options.kubernetes) throw usage("choose --compose or --kubernetes");
+  if (options.compose && options.kubernetes) throw usageError("choose --compose or --kubernetes");
   if (options.image !== undefined && !/^\w[\w.:/@-]*$/u.test(options.image)) {
-    throw usage(`"${options.image}" is not the name of an image`);
+    throw usageError(`"${options.image}" is not the name of an image`);
   }
-  if (options.dir === "") throw usage("--dir is empty");
+  if (options.dir === "") throw usageError("--dir is empty");
 }
 
 /**
@@ -90,18 +90,18 @@ function choosePlatform(
   options: NewOptions,
   previous: PlatformName | null,
 ): PlatformName {
-  const flagged = (["compose", "kubernetes"] as const).find((flag) => options[flag]);
-  const platform = flagged ?? previous ?? "hosts";
+  const platformFromFlag = (["compose", "kubernetes"] as const).find((flag) => options[flag]);
+  const platform = platformFromFlag ?? previous ?? "hosts";
   if (platform !== "kubernetes" && (options.namespace ?? options.image) !== undefined) {
-    throw usage("--namespace and --image need --kubernetes");
+    throw usageError("--namespace and --image need --kubernetes");
   }
   if (platform !== "hosts") {
     if (hosts.length === 0) return platform;
-    throw usage(`--${platform} takes no hosts`, `quorate new ${clusterId} --${platform} -n 3`);
+    throw usageError(`--${platform} takes no hosts`, `quorate new ${clusterId} --${platform} -n 3`);
   }
   const hasHosts = hosts.length > 0 || previous !== null;
   if (hasHosts && options.nodes === undefined) return "hosts";
-  throw usage(
+  throw usageError(
     hasHosts ? "-n needs --compose or --kubernetes" : "name the hosts of the cluster",
     `quorate new ${clusterId} db1.example db2.example db3.example`,
     `quorate new ${clusterId} --compose`,
@@ -180,7 +180,7 @@ async function writeFiles(
   const files = [GITIGNORE, ...platform.files(formatConfiguration(folder, platform))];
   const mayReplace = isUpdate || folder.settings === null;
   const conflicts = files.filter(
-    (file) => mayReplace && file.mustBeCurrent && folder.conflictsWith(file),
+    (file) => mayReplace && file.blocksUpdateIfEdited && folder.conflictsWith(file),
   );
   // The update is about to fail, and the user will then overwrite each conflicting file with its
   // new version. A missing `belongsToUser` file may take its initial values from one of the
@@ -193,7 +193,7 @@ async function writeFiles(
     conflicts.map((file) => folder.write(file, true)),
   );
   return [
-    await folder.createKey(),
+    await folder.createKeyIfMissing(),
     ...(platform.deployment.etcdPort === null ? [] : [folder.writeCaCertificates()]),
     ...files.map((file) => folder.write(file, mayReplace)),
   ];
@@ -215,15 +215,15 @@ function openFolder(
     });
   }
   const existingPlatform = detectPlatform(folder);
-  const name = choosePlatform(request, options, options.update ? existingPlatform : null);
+  const platformName = choosePlatform(request, options, options.update ? existingPlatform : null);
   if (
     existingPlatform === "kubernetes" &&
     (options.image ?? folder.read(KUBERNETES_FILE)) === null
   ) {
     const what = `${join(folder.path, KUBERNETES_FILE)} is missing, and with it the name of the image`;
-    throw usage(what, "--image NAME");
+    throw usageError(what, "--image NAME");
   }
-  if ((existingPlatform ?? name) === name) return [folder, name];
+  if ((existingPlatform ?? platformName) === platformName) return [folder, platformName];
   throw new CommandError("localConflict", `${folder.path} was written for ${existingPlatform}`, {
     try: ["--dir OTHER"],
   });
@@ -243,12 +243,20 @@ function fileLine({ path, outcome, newPath }: WrittenFile): string {
   return `  ${outcome.padEnd(8)} ${path}${note}`;
 }
 
-function mustPack(folder: DeploymentFolder, name: PlatformName, { update }: NewOptions): boolean {
-  return name !== "hosts" && (update || !existsSync(join(folder.path, TARBALL)));
+function needsNewTarball(
+  folder: DeploymentFolder,
+  platformName: PlatformName,
+  { update }: NewOptions,
+): boolean {
+  return platformName !== "hosts" && (update || !existsSync(join(folder.path, TARBALL)));
 }
 
-function packageLines(folder: DeploymentFolder, name: PlatformName, isPacked: boolean): string[] {
-  if (name === "hosts") return [];
+function tarballLines(
+  folder: DeploymentFolder,
+  platformName: PlatformName,
+  isPacked: boolean,
+): string[] {
+  if (platformName === "hosts") return [];
   if (!isPacked) return [`  kept     ${TARBALL}`];
   if (!existsSync(join(folder.path, `${TARBALL}.old`))) return [`  packed   ${TARBALL}`];
   return [
@@ -267,39 +275,42 @@ function updateNote({ update }: NewOptions): string[] {
   return update ? note : [];
 }
 
-function nextLines(
-  name: PlatformName,
+function formatNextSteps(
+  platformName: PlatformName,
   steps: readonly string[],
   leavesOtherNodesRunning: boolean,
 ): string[] {
   const prerequisiteText =
-    name === "hosts" ? ", with this version of Quorate installed on each host" : "";
+    platformName === "hosts" ? ", with this version of Quorate installed on each host" : "";
   const note = [
     "\nThe other nodes keep running as they are. To restart them with this folder's",
     "files afterwards, run --update once more.",
   ];
   // Manual steps are shell comments, which pasting would skip, so they are listed first.
-  const manual = name === "kubernetes" ? steps.filter((step) => step.startsWith("# ")) : [];
+  const manualSteps =
+    platformName === "kubernetes" ? steps.filter((step) => step.startsWith("# ")) : [];
   return [
-    ...(manual.length === 0 ? [] : ["\nFirst:", ...manual.map((step) => `  - ${step.slice(2)}`)]),
+    ...(manualSteps.length === 0
+      ? []
+      : ["\nFirst:", ...manualSteps.map((step) => `  - ${step.slice(2)}`)]),
     `\nNext${prerequisiteText}:`,
-    ...chainSteps(steps.filter((step) => !manual.includes(step))).map((step) => `  ${step}`),
-    ...(leavesOtherNodesRunning && name !== "kubernetes" ? note : []),
+    ...chainSteps(steps.filter((step) => !manualSteps.includes(step))).map((step) => `  ${step}`),
+    ...(leavesOtherNodesRunning && platformName !== "kubernetes" ? note : []),
   ];
 }
 
-async function create(
+async function writeDeployment(
   { printer, commandPrefix }: CommandContext,
   request: DeploymentRequest,
   options: NewOptions,
 ): Promise<void> {
   checkFlags(request, options);
   const { clusterId } = request;
-  const [folder, name] = openFolder(request, options);
-  const platform = PLATFORMS[name](request, folder, commandPrefix);
+  const [folder, platformName] = openFolder(request, options);
+  const platform = PLATFORMS[platformName](request, folder, commandPrefix);
   checkFolder(folder, platform, options.update);
   const files = await writeFiles(folder, platform, options.update);
-  const shouldPack = mustPack(folder, name, options);
+  const shouldPack = needsNewTarball(folder, platformName, options);
   const pack = async (): Promise<void> => {
     if (!shouldPack) return;
     await printer.progressDuring("packing this version", () => packThisPackage(folder.path));
@@ -310,7 +321,7 @@ async function create(
   if (options.update) await pack();
   files.push(folder.writeSettings(formatConfiguration(folder, platform)));
   if (!options.update) await pack();
-  const lines = [...files.map(fileLine), ...packageLines(folder, name, shouldPack)];
+  const lines = [...files.map(fileLine), ...tarballLines(folder, platformName, shouldPack)];
   const { nodes } = platform.deployment;
   const warnings = [
     ...layoutWarnings(nodes),
@@ -330,20 +341,22 @@ async function create(
   printer.line(
     "The continuous backup in archiver/ is off until you set it up: see docs/guides/deploying.md.",
   );
-  const steps = nextLines(name, next, options.update && !mustRestart);
+  const steps = formatNextSteps(platformName, next, options.update && !mustRestart);
   printer.line([...updateNote(options), ...steps].join("\n"));
-  const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
-  if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
+  const etcdctlExportCommand = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
+  if (etcdctlExportCommand !== null) {
+    printer.line(`\nFor etcdctl, where these names resolve:\n  ${etcdctlExportCommand}`);
+  }
   if (printer.format !== "json") {
     for (const warning of warnings) printer.note(`warning: ${warning}`);
   }
   printer.document("NewResult", {
     clusterId,
-    platform: name,
+    platform: platformName,
     directory: folder.path,
     nodes: nodes.map((node) => ({ ...node })),
     files: files.map((file) => ({ ...file })),
-    tarball: name === "hosts" ? null : TARBALL,
+    tarball: platformName === "hosts" ? null : TARBALL,
     ...(etcdEndpoints.length === 0 ? {} : { etcdEndpoints }),
     warnings,
     next,
@@ -382,7 +395,7 @@ export function addNewCommand({ program, runAction }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((clusterId: string, hosts: string[], options: NewOptions) =>
-      runAction((context) => create(context, { ...options, clusterId, hosts }, options)),
+      runAction((context) => writeDeployment(context, { ...options, clusterId, hosts }, options)),
     );
 }
 
@@ -401,28 +414,28 @@ function nextSteps(
   // The operator may have removed a member already, so each removal checks the member list first.
   const removals = removed.flatMap((node) => [
     `members=$(${adminCommand} member list) && if echo "$members" | grep -q '^${node.name}[.[:space:]]'; then ${adminCommand} member remove ${node.name}; fi`,
-    ...(platform.stop === undefined ? [] : [platform.stop(node)]),
+    ...(platform.stopCommand === undefined ? [] : [platform.stopCommand(node)]),
   ]);
   const added = deployment.nodes.filter((node) => running.every(({ name }) => name !== node.name));
-  const joins =
+  const voterWaitSteps =
     removed.length === 0 ? [] : added.map((node) => waitForVoterStep(adminCommand, node));
   const starts = platform.startCommands(running);
   // Normally new hosts are added before old ones are removed. But shrinking a StatefulSet stops
   // pods, so their members must be removed first.
-  const removesFirst = platform.stop === undefined && added.length === 0;
-  const untilHealthy = (running.length === 0 ? undefined : platform.healthWaitCommands) ?? [
+  const removesFirst = platform.stopCommand === undefined && added.length === 0;
+  const healthWaitSteps = (running.length === 0 ? undefined : platform.healthWaitCommands) ?? [
     `${adminCommand} ${WAIT_HEALTHY_COMMAND}`,
   ];
   // Restart one node at a time, so that the others keep their quorum.
-  const restarts = (mustRestart ? deployment.nodes : (platform.moved ?? []))
+  const restarts = (mustRestart ? deployment.nodes : (platform.readdressedNodes ?? []))
     .filter((node) => !added.includes(node))
     .map((node) => platform.restartCommands(node))
-    .flatMap((commands) => (commands.length === 0 ? [] : [...untilHealthy, ...commands]));
+    .flatMap((commands) => (commands.length === 0 ? [] : [...healthWaitSteps, ...commands]));
   return [
-    ...(removesFirst ? [...removals, ...starts] : [...starts, ...joins, ...removals]),
+    ...(removesFirst ? [...removals, ...starts] : [...starts, ...voterWaitSteps, ...removals]),
     ...restarts,
     ...(running.length === 0 ? [`${adminCommand} init --timeout 1m`] : []),
-    ...untilHealthy,
+    ...healthWaitSteps,
   ];
 }
 
@@ -430,8 +443,8 @@ function nextSteps(
  * A shell step that waits until a new node is a voter. Waiting for a healthy cluster instead would
  * never end if the member to be removed is down.
  */
-function waitForVoterStep(admin: string, { name }: PlannedNode): string {
-  const isVoterCommand = `${admin} member list | cut -f 1,3 | grep -q '^${name}[.[:space:]].*voter'`;
+function waitForVoterStep(adminCommand: string, { name }: PlannedNode): string {
+  const isVoterCommand = `${adminCommand} member list | cut -f 1,3 | grep -q '^${name}[.[:space:]].*voter'`;
   return `(for try in $(seq 150); do if ${isVoterCommand}; then exit; fi; sleep 2; done; echo 'error: ${name} is not a voter yet: see quorate status'; exit 1)`;
 }
 

@@ -46,14 +46,16 @@ interface RecoverFlags {
   readonly cancel?: boolean;
 }
 
-const PLAN_AGAIN = "quorate recover   (prints the plan for the cluster as it is now)";
+const PLAN_AGAIN_HINT = "quorate recover   (prints the plan for the cluster as it is now)";
 
 /**
  * Converts a recovery error to a command error with remedies. `RecoveryErrorCode` explains the
  * codes. `retryCommand` is the suggestion to repeat the command that failed.
  */
 function toCommandError(error: RecoveryError, retryCommand: string): CommandError {
-  const failures: Readonly<Record<RecoveryError["code"], readonly [ExitReason, ...string[]]>> = {
+  const reasonAndRemediesByCode: Readonly<
+    Record<RecoveryError["code"], readonly [ExitReason, ...string[]]>
+  > = {
     unreachable: [
       "unreachable",
       "start every node that still has its data",
@@ -71,14 +73,14 @@ function toCommandError(error: RecoveryError, retryCommand: string): CommandErro
       "failed",
       "check the endpoints",
       "upgrade or stop the node that does not fit",
-      PLAN_AGAIN,
+      PLAN_AGAIN_HINT,
     ],
-    moved: ["failed", PLAN_AGAIN],
-    refused: ["failed", PLAN_AGAIN, "quorate recover --cancel"],
-    reserved: ["failed", PLAN_AGAIN],
+    moved: ["failed", PLAN_AGAIN_HINT],
+    refused: ["failed", PLAN_AGAIN_HINT, "quorate recover --cancel"],
+    reserved: ["failed", PLAN_AGAIN_HINT],
     unfinished: ["checkFailed", "quorate status", retryCommand],
   };
-  const [reason, ...remedies] = failures[error.code];
+  const [reason, ...remedies] = reasonAndRemediesByCode[error.code];
   return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
 }
 
@@ -86,12 +88,12 @@ function recoveryTarget(target: Target, timeout: Timeout): RecoveryTarget {
   const hello = clientHello("quorate-recover", String(process.pid));
   // Also contact every node of a local cluster, because a surviving node may be too far behind to
   // know every member.
-  const local = target.cluster?.file.nodes.map((node) => addressOf(node)) ?? [];
+  const localAddresses = target.cluster?.file.nodes.map((node) => addressOf(node)) ?? [];
   return {
     dialer,
     stack: systemStack,
     hello: { ...hello, clusterId: target.clusterId ?? null },
-    endpoints: [...target.endpoints, ...local],
+    endpoints: [...target.endpoints, ...localAddresses],
     ...timeout,
     paced: scaleIfSlow,
   };
@@ -115,10 +117,10 @@ async function apply(
   timeout: Timeout,
   { apply: planId = "", lost = "", save: path }: RecoverFlags,
 ): Promise<void> {
-  const line = new ProgressLine(context.stderr, context.options.quiet);
+  const progressLine = new ProgressLine(context.stderr, context.options.quiet);
   let progress: RecoveryProgress | null = null;
   let savedTo: string | null = null;
-  const text = (): string => {
+  const progressText = (): string => {
     const { step, fraction } = progress ?? { step: null, fraction: null };
     const percent = fraction === null ? "" : `: ${Math.floor(100 * fraction)} %`;
     return `  ${step === null ? "checking the plan" : STEP_TEXTS[step]}${percent}`;
@@ -135,7 +137,7 @@ async function apply(
     });
     savedTo = path;
   };
-  line.show(text);
+  progressLine.show(progressText);
   const result = await applyRecovery({
     ...recoveryTarget(target, timeout),
     planId,
@@ -143,7 +145,7 @@ async function apply(
     wallMs: Date.now,
     save,
     onProgress: (latest) => (progress = latest),
-  }).finally(() => line.end());
+  }).finally(() => progressLine.end());
   printResult(context.printer, result, { isLocal: target.cluster !== null, savedTo });
 }
 
@@ -163,7 +165,7 @@ async function cancel({ printer }: CommandContext, target: RecoveryTarget): Prom
 
 async function recover(context: CommandContext, flags: RecoverFlags): Promise<void> {
   if (flags.apply === undefined && (flags.lost ?? flags.save) !== undefined) {
-    throw new CommandError("usage", "--lost and --save need --apply", { try: [PLAN_AGAIN] });
+    throw new CommandError("usage", "--lost and --save need --apply", { try: [PLAN_AGAIN_HINT] });
   }
   const target = resolveTarget(context);
   const timeout = resolveTimeout(context.options.givenTimeoutMs, TIMEOUT_DEFAULT_MS);

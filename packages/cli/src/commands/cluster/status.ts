@@ -8,10 +8,13 @@ import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { printPlan } from "../../cluster/reports/loss-plan.ts";
+import { printLossPlan } from "../../cluster/reports/loss-plan.ts";
 import { statusOf } from "../../cluster/health/node-health.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
-import { absentHosts, pendingHosts } from "../../cluster/health/pending-hosts.ts";
+import {
+  describeNonMemberHosts,
+  describePendingHosts,
+} from "../../cluster/health/pending-hosts.ts";
 import { etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { Painter } from "../../output/colors.ts";
 import {
@@ -24,7 +27,7 @@ import { healthLine, reportFields, statusTable } from "../../cluster/reports/sta
 import { upgradeFields, upgradeLines } from "../../cluster/reports/upgrade-lines.ts";
 import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
-import { hasDenied, noReplyError, throwIfDenied } from "../../target/unreachable.ts";
+import { hasDeniedAccess, noReplyError, throwIfDenied } from "../../target/unreachable.ts";
 
 const EXAMPLES = `
 Examples:
@@ -60,23 +63,23 @@ async function waitFor(
 ): Promise<void> {
   const { options } = context;
   await using monitor = new ClusterMonitor(target);
-  const check = new RestartCheck();
+  const restartCheck = new RestartCheck();
   const blockers = (report: ClusterReport): string[] => {
     if (wait === "leader") {
       return report.leader !== null && report.lossesSafe >= 0 ? [] : [describeHealth(report).text];
     }
-    const restartBlockers = check.blockers(report);
+    const restartBlockers = restartCheck.blockers(report);
     const isServing = report.health === "healthy" || report.health === "degraded";
     return [
       ...(isServing ? restartBlockers : [describeHealth(report).text]),
-      ...pendingHosts(target, report, (address) => monitor.repliesDirectly(address)),
+      ...describePendingHosts(target, report, (address) => monitor.repliesDirectly(address)),
     ];
   };
   const isMet = (report: ClusterReport): boolean => blockers(report).length === 0;
   // Give up early only if all nodes deny access: one misconfigured node must not end the wait.
   const shouldStopWaiting = (currentReport: ClusterReport): boolean =>
-    isMet(currentReport) || currentReport.nodes.every(hasDenied);
-  const until = (waitMs: number): Promise<ClusterReport | null> =>
+    isMet(currentReport) || currentReport.nodes.every(hasDeniedAccess);
+  const waitUpTo = (waitMs: number): Promise<ClusterReport | null> =>
     monitor.until(
       (currentReport) => (shouldStopWaiting(currentReport) ? currentReport : null),
       waitMs,
@@ -86,7 +89,7 @@ async function waitFor(
   // that they run in slow mode (`up --slow`). So read it again, and wait for the extra time.
   const initialTimeoutMs = options.timeoutMs;
   const finalReport =
-    (await until(initialTimeoutMs)) ?? (await until(options.timeoutMs - initialTimeoutMs));
+    (await waitUpTo(initialTimeoutMs)) ?? (await waitUpTo(options.timeoutMs - initialTimeoutMs));
   const { timeoutMs } = options;
   const report = finalReport ?? monitor.report();
   if (isMet(report)) return;
@@ -108,9 +111,10 @@ async function waitFor(
  */
 function etcdUrlsOf({ cluster }: Target, { members, nodes }: ClusterReport): string[] {
   if (cluster !== null) return etcdEndpointsOf(cluster.file);
-  const known = nodes.flatMap((node) => statusOf(node)?.members ?? []);
+  const reportedMembers = nodes.flatMap((node) => statusOf(node)?.members ?? []);
   return members.flatMap(
-    ({ id }) => known.find((one) => one.id === id && one.etcdUrl !== undefined)?.etcdUrl ?? [],
+    ({ id }) =>
+      reportedMembers.find((one) => one.id === id && one.etcdUrl !== undefined)?.etcdUrl ?? [],
   );
 }
 
@@ -118,26 +122,27 @@ function printReport(
   context: CommandContext,
   target: Target,
   report: ClusterReport,
-  showsPlan = false,
+  showsLossPlan = false,
 ): void {
   const { printer } = context;
   const etcdEndpoints = etcdUrlsOf(target, report);
   printer.table(statusTable(report, printer));
   const security = currentSecurity(report);
-  const summary = (paint: Painter): string[] => [
+  const summaryLines = (paint: Painter): string[] => [
     healthLine(report, paint, printer.hints),
-    ...absentHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
+    ...describeNonMemberHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
     ...upgradeLines(report, paint, printer.hints),
     ...historyLines(report, paint, Date.now()),
     ...securityLines(security, paint, printer.hints),
     ...(etcdEndpoints.length === 0 ? [] : [`etcd's API: ${etcdEndpoints.join(",")}`]),
   ];
   if (printer.isTerminal || printer.format === "table") {
-    for (const line of summary(printer.paint)) printer.line(line);
+    for (const line of summaryLines(printer.paint)) printer.line(line);
   } else if (printer.format === "simple") {
-    for (const line of summary(printer.paintError)) printer.note(line);
+    for (const line of summaryLines(printer.paintError)) printer.note(line);
   }
-  const plan = showsPlan && report.members.length > 0 ? { plan: printPlan(printer, report) } : {};
+  const plan =
+    showsLossPlan && report.members.length > 0 ? { plan: printLossPlan(printer, report) } : {};
   printer.document("ClusterStatus", {
     ...reportFields(report),
     ...upgradeFields(report),

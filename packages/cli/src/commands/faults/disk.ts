@@ -4,7 +4,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { injectFaults, faultDurationOption } from "./fault-request.ts";
 import { SELECTOR_HELP } from "../../target/local-nodes.ts";
 import {
-  observeForFaults,
+  observeTargetWithFaults,
   reachableMembers,
   resolveMembers,
 } from "../../target/observed-cluster.ts";
@@ -37,7 +37,7 @@ async function disk(
       try: ["quorate disk n1 --slow 80ms"],
     });
   }
-  const observed = await observeForFaults(context);
+  const observed = await observeTargetWithFaults(context);
   const ids = resolveMembers(
     names.flatMap((name) =>
       name === "all" ? reachableMembers(observed).map(({ id }) => id) : name,

@@ -23,12 +23,12 @@ export interface FaultInjection {
   readonly fault: AimedFault;
 }
 
-/** The `--for` option. `what` names the fault in error messages. */
-export function faultDurationOption(what: string): Option {
+/** The `--for` option. `faultName` names the fault in error messages. */
+export function faultDurationOption(faultName: string): Option {
   const parse = (text: string): number => {
     const ttlMs = durationArgument(text);
     if (ttlMs >= 1) return ttlMs;
-    throw new CommandError("usage", `--for: "${text}" is too short for a ${what}`, {
+    throw new CommandError("usage", `--for: "${text}" is too short for a ${faultName}`, {
       why: ["the duration must be between 1ms and 24h"],
       try: ["--for 30s", "quorate heal"],
     });
@@ -54,11 +54,11 @@ export async function injectFaults(
   // Every node must confirm its fault, so do not cap the request timeout: a busy node gets the full
   // --timeout.
   await using client = await createNodeClient(observed, Infinity);
-  const inject = async ({ id, fault }: FaultInjection, forMs: number): Promise<void> => {
+  const inject = async ({ id, fault }: FaultInjection, durationMs: number): Promise<void> => {
     const [node] = reportsOf(observed, [{ id }]);
     await client
       .inspect(node === undefined ? "" : await routeToNode(client, node))
-      .aim(fault, forMs);
+      .aim(fault, durationMs);
   };
   for (const [at, injection] of injections.entries()) {
     try {
@@ -88,9 +88,11 @@ export async function injectFaults(
   }
   const { printer } = observed.context;
   for (const { id, fault } of injections) printer.line(`${id} ${describeFault(fault)}.`);
-  const crashing = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
+  const crashingNodeIds = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
   const restartHint =
-    crashing.length === 0 ? "" : `\nAfter the crash: quorate start ${crashing.join(" ")}`;
+    crashingNodeIds.length === 0
+      ? ""
+      : `\nAfter the crash: quorate start ${crashingNodeIds.join(" ")}`;
   const undo = printer.paint("dim", printer.hints.rewrite(`Undo: quorate heal${restartHint}`));
   printer.line(
     `The fault expires after ${formatDuration(ttlMs)}, or when the node exits.   ${undo}`,

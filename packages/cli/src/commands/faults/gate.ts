@@ -6,9 +6,13 @@ import { type CommandLine, wholeNumberArgument } from "../../input/command-line.
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { injectFaults, faultDurationOption } from "./fault-request.ts";
-import { MEMBER_HELP, observeForFaults, resolveMembers } from "../../target/observed-cluster.ts";
+import {
+  MEMBER_HELP,
+  observeTargetWithFaults,
+  resolveMembers,
+} from "../../target/observed-cluster.ts";
 
-const MESSAGES = [...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES];
+const INTERCEPTABLE_MESSAGES = [...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES];
 
 const EXAMPLES = `
 Examples:
@@ -30,22 +34,22 @@ interface GateFlags {
   readonly for: number;
 }
 
-function messageArgument(text: string): GatedMessage {
-  const typed = text.toLowerCase().replaceAll(/[-_\s]/gu, "");
-  const message = MESSAGES.find((known) => known.toLowerCase() === typed);
+function parseMessageType(text: string): GatedMessage {
+  const normalizedText = text.toLowerCase().replaceAll(/[-_\s]/gu, "");
+  const message = INTERCEPTABLE_MESSAGES.find((known) => known.toLowerCase() === normalizedText);
   if (message !== undefined) return message;
   throw new CommandError("usage", `"${text}" is not a message type that a gate can intercept`, {
-    why: [`messages: ${MESSAGES.join(", ")}`],
+    why: [`messages: ${INTERCEPTABLE_MESSAGES.join(", ")}`],
   });
 }
 
 /**
- * Installs a gate on the node `name`. A gate is an injected fault that intercepts one type of
+ * Installs a gate on the node `nodeName`. A gate is an injected fault that intercepts one type of
  * message, and delays it, drops it or crashes the node.
  */
-async function gate(
+async function installGate(
   context: CommandContext,
-  name: string,
+  nodeName: string,
   action: Gate["action"],
   flags: GateFlags,
 ): Promise<void> {
@@ -56,12 +60,12 @@ async function gate(
       try: ["quorate gate --help"],
     });
   }
-  const observed = await observeForFaults(context);
-  const names = flags.peer === undefined ? [name] : [name, flags.peer];
-  const [id = "", peer = null] = resolveMembers(names, observed);
+  const observedCluster = await observeTargetWithFaults(context);
+  const names = flags.peer === undefined ? [nodeName] : [nodeName, flags.peer];
+  const [id = "", peer = null] = resolveMembers(names, observedCluster);
   const direction = send === undefined ? "from" : "to";
   const fault: Gate = { kind: "gate", action, direction, message, peer, index, commit, term };
-  await injectFaults(observed, [{ id, fault }], flags.for);
+  await injectFaults(observedCluster, [{ id, fault }], flags.for);
 }
 
 export function addGateCommand({ program, runAction }: CommandLine): void {
@@ -70,7 +74,7 @@ export function addGateCommand({ program, runAction }: CommandLine): void {
   program
     .command("gate")
     .summary("hold or drop messages, or crash when one passes")
-    .description(`Intercepts a node's messages of one type: ${MESSAGES.join(", ")}.`)
+    .description(`Intercepts a node's messages of one type: ${INTERCEPTABLE_MESSAGES.join(", ")}.`)
     .argument("<node>", MEMBER_HELP)
     .addArgument(
       new Argument("<action>", "what to do with a matching message").choices([
@@ -82,12 +86,12 @@ export function addGateCommand({ program, runAction }: CommandLine): void {
     .option(
       "--send <message>",
       "intercept this message just before the node sends it",
-      messageArgument,
+      parseMessageType,
     )
     .option(
       "--receive <message>",
       "intercept this message just before the node handles it",
-      messageArgument,
+      parseMessageType,
     )
     .option("--peer <node>", "only to or from this node, leader or follower")
     .option(
@@ -104,6 +108,6 @@ export function addGateCommand({ program, runAction }: CommandLine): void {
     .addOption(faultDurationOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, action: Gate["action"], flags: GateFlags) =>
-      runAction((context) => gate(context, node, action, flags)),
+      runAction((context) => installGate(context, node, action, flags)),
     );
 }

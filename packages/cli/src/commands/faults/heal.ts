@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import { balancerOf, CONNECT_DIRECTLY } from "../../cluster/observation/balanced-endpoint.ts";
+import { balancerOf, CONNECT_DIRECTLY_HINT } from "../../cluster/observation/balanced-endpoint.ts";
 import { haveRejoined } from "../../cluster/health/cluster-progress.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
@@ -16,7 +16,7 @@ import type { ObservedCluster } from "../../target/observed-cluster.ts";
 import {
   sendToNodes,
   exitReasonForOutcomes,
-  observeForFaults,
+  observeTargetWithFaults,
   throwIfAllDenied,
   reportsOf,
 } from "../../target/observed-cluster.ts";
@@ -33,13 +33,18 @@ faults end with the process. Waits up to 5 s for the nodes to rejoin, then print
 const REJOIN_MAX_MS = 5000;
 
 /** States in which a node cannot have faults, because no process is serving. */
-const NOT_SERVING: ReadonlySet<NodeHealth> = new Set(["down", "lost data", "replaced", "starting"]);
+const NOT_SERVING_STATES: ReadonlySet<NodeHealth> = new Set([
+  "down",
+  "lost data",
+  "replaced",
+  "starting",
+]);
 
 /** Nodes that may have faults: those that report any, and those that do not reply. */
 function nodesToHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
   return nodes.filter(({ id }) => {
     const node = report.nodes.find((other) => other.id === id);
-    if (node === undefined || NOT_SERVING.has(node.health)) return false;
+    if (node === undefined || NOT_SERVING_STATES.has(node.health)) return false;
     return (
       node.answer.kind !== "answered" ||
       node.answer.status.faults.length > 0 ||
@@ -59,23 +64,23 @@ async function clearFaults(client: QuorateClient, address: string): Promise<void
 }
 
 /** The cluster once the healed nodes have had time to reconnect and catch up. */
-async function reportAfter(
+async function reportAfterRejoin(
   { context, target, report }: ObservedCluster,
   healed: readonly NodeId[],
 ): Promise<ClusterReport> {
   if (healed.length === 0) return report;
   await using monitor = new ClusterMonitor(target);
-  const found = await monitor.until(
+  const rejoinedReport = await monitor.until(
     (currentReport) =>
       monitor.hasObservedAll() && haveRejoined(currentReport, healed) ? currentReport : null,
     Math.min(scaleIfSlow(REJOIN_MAX_MS), context.options.timeoutMs),
     null,
   );
-  return found ?? monitor.report();
+  return rejoinedReport ?? monitor.report();
 }
 
 async function heal(context: CommandContext): Promise<void> {
-  const observed = await observeForFaults(context);
+  const observed = await observeTargetWithFaults(context);
   const outcomes = await sendToNodes(observed, nodesToHeal(observed), (client, { address }) =>
     clearFaults(client, address),
   );
@@ -87,17 +92,17 @@ async function heal(context: CommandContext): Promise<void> {
   );
   if (failed.length > 0) {
     const nodes = reportsOf(observed, failed);
-    const isOne = failed.length === 1;
+    const isSingleFailure = failed.length === 1;
     throw new CommandError(
       exitReasonForOutcomes(outcomes),
-      `${failed.map(({ id }) => id).join(", ")}: ${isOne ? "its" : "their"} links may still be cut`,
+      `${failed.map(({ id }) => id).join(", ")}: ${isSingleFailure ? "its" : "their"} links may still be cut`,
       {
         why: [
           ...failed.slice(0, 2).map(({ id, error }) => `${id}: ${error?.message ?? ""}`),
           ...(healed.length === 0 ? [] : [`${healed.join(", ")} confirmed`]),
         ],
         try: nodes.some((node) => balancerOf(node) !== null)
-          ? [CONNECT_DIRECTLY]
+          ? [CONNECT_DIRECTLY_HINT]
           : [...new Set([...repairCommands(nodes), "quorate heal"])],
       },
     );
@@ -107,7 +112,7 @@ async function heal(context: CommandContext): Promise<void> {
     ? "Cleared the faults"
     : "Healed the links";
   const summary = healed.length === 0 ? "Nothing to heal." : `${action} of ${healed.join(", ")}.`;
-  const report = await reportAfter(observed, healed);
+  const report = await reportAfterRejoin(observed, healed);
   printer.line(`${summary} ${describeHealth(report).text}`);
   printer.document("HealResult", { healed });
 }

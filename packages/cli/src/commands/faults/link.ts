@@ -5,7 +5,11 @@ import { type CommandLine, durationArgument } from "../../input/command-line.ts"
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { type FaultInjection, injectFaults, faultDurationOption } from "./fault-request.ts";
-import { MEMBER_HELP, observeForFaults, resolveMembers } from "../../target/observed-cluster.ts";
+import {
+  MEMBER_HELP,
+  observeTargetWithFaults,
+  resolveMembers,
+} from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -46,7 +50,7 @@ function delayArgument(text: string): LinkFlags["delay"] {
   return { delayMs, jitterMs };
 }
 
-async function link(
+async function impairLink(
   context: CommandContext,
   names: readonly string[],
   flags: LinkFlags,
@@ -57,10 +61,10 @@ async function link(
       try: ["quorate link n1 n2 --drop 10%", "quorate heal"],
     });
   }
-  const observed = await observeForFaults(context);
-  const [first = "", second = ""] = resolveMembers(names, observed);
-  if (first === second) {
-    throw new CommandError("usage", `link needs two different nodes, but both are ${first}`, {
+  const observed = await observeTargetWithFaults(context);
+  const [nodeId = "", peerId = ""] = resolveMembers(names, observed);
+  if (nodeId === peerId) {
+    throw new CommandError("usage", `link needs two different nodes, but both are ${nodeId}`, {
       try: [
         observed.nodes.length > 1
           ? "quorate link leader follower --delay 50ms"
@@ -74,7 +78,7 @@ async function link(
   });
   await injectFaults(
     observed,
-    [outboundFault(first, second), ...(flags.oneWay ? [] : [outboundFault(second, first)])],
+    [outboundFault(nodeId, peerId), ...(flags.oneWay ? [] : [outboundFault(peerId, nodeId)])],
     flags.for,
   );
 }
@@ -96,6 +100,6 @@ export function addLinkCommand({ program, runAction }: CommandLine): void {
     .addOption(faultDurationOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, peer: string, flags: LinkFlags) =>
-      runAction((context) => link(context, [node, peer], flags)),
+      runAction((context) => impairLink(context, [node, peer], flags)),
     );
 }

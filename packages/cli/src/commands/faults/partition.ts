@@ -18,7 +18,7 @@ import { faultDurationOption } from "./fault-request.ts";
 import type { ObservedCluster } from "../../target/observed-cluster.ts";
 import {
   exitReasonForOutcomes,
-  observeForFaults,
+  observeTargetWithFaults,
   reachableMembers,
   throwIfAllDenied,
   resolveMembers,
@@ -49,29 +49,33 @@ interface PartitionOptions {
 /** The sides that the arguments name. All other nodes form one more side. */
 function parseSides(args: readonly string[], observed: ObservedCluster): NodeId[][] {
   const groups = args.map((group) => group.split(",").filter((name) => name !== ""));
-  const named = resolveMembers(groups.flat(), observed);
-  const remainingIds = [...named];
+  const namedIds = resolveMembers(groups.flat(), observed);
+  const remainingIds = [...namedIds];
   const sides = groups.map(({ length }) => remainingIds.splice(0, length));
-  const duplicate = named.find((id, at) => named.indexOf(id) !== at);
+  const duplicate = namedIds.find((id, at) => namedIds.indexOf(id) !== at);
   if (duplicate !== undefined) {
     throw new CommandError("usage", `${duplicate} cannot be on two sides`, {
       try: ["quorate partition n1,n2 n3"],
     });
   }
-  const rest = observed.nodes.map(({ id }) => id).filter((id) => !named.includes(id));
+  const rest = observed.nodes.map(({ id }) => id).filter((id) => !namedIds.includes(id));
   return [...sides, rest].filter((side) => side.length > 0);
 }
 
 function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LinkCut[] {
-  const [first, ...otherSides] = sides;
-  if (first === undefined || otherSides.length === 0) {
-    const isAlone = first?.length === 1;
+  const [firstSide, ...otherSides] = sides;
+  if (firstSide === undefined || otherSides.length === 0) {
+    const isSingleNodeCluster = firstSide?.length === 1;
     throw new CommandError("usage", "a partition needs at least two sides", {
-      why: [isAlone ? "this cluster has only one node" : "all nodes are on the same side"],
-      try: isAlone ? ["quorate add-node"] : ["quorate partition leader", "quorate heal"],
+      why: [
+        isSingleNodeCluster ? "this cluster has only one node" : "all nodes are on the same side",
+      ],
+      try: isSingleNodeCluster
+        ? ["quorate add-node"]
+        : ["quorate partition leader", "quorate heal"],
     });
   }
-  return oneWay ? cutsOneWay(first, otherSides.flat()) : cutsBetween(sides);
+  return oneWay ? cutsOneWay(firstSide, otherSides.flat()) : cutsBetween(sides);
 }
 
 /** Cuts all of these links, or none if any of them cannot be cut. */
@@ -128,14 +132,16 @@ function whyRefused(code: string): string {
 }
 
 /** Fails before changing anything if a node does not allow faults. */
-function checkAllowed({ report }: ObservedCluster): void {
-  const disallowing = report.nodes.filter(
+function checkFaultsAllowed({ report }: ObservedCluster): void {
+  const nodesDisallowingFaults = report.nodes.filter(
     ({ answer }) => answer.kind === "answered" && !answer.status.faultsAllowed,
   );
-  if (disallowing.length === 0) return;
-  const names = disallowing.map(({ id }) => id).join(", ");
+  if (nodesDisallowingFaults.length === 0) return;
+  const names = nodesDisallowingFaults.map(({ id }) => id).join(", ");
   throw new CommandError("failed", `the links of ${names} cannot be cut`, {
-    why: [`${disallowing.length === 1 ? "it was" : "they were"} not started with --allow-faults`],
+    why: [
+      `${nodesDisallowingFaults.length === 1 ? "it was" : "they were"} not started with --allow-faults`,
+    ],
     try: ["quorate restart   (restarts a local cluster's nodes with that flag)"],
   });
 }
@@ -151,16 +157,16 @@ async function partition(
       try: ["quorate partition leader", "quorate partition n1,n2 n3"],
     });
   }
-  const observed = await observeForFaults(context);
+  const observed = await observeTargetWithFaults(context);
   const sides = parseSides(groups, observed);
   const cuts = cutsFor(sides, options.oneWay);
-  checkAllowed(observed);
+  checkFaultsAllowed(observed);
   const outcomes = await cutLinks(observed, cuts, options.for);
   const ids = observed.nodes.map(({ id }) => id);
   const { printer } = context;
-  const undo = printer.paint("dim", printer.hints.rewrite("Undo: quorate heal"));
+  const undoHint = printer.paint("dim", printer.hints.rewrite("Undo: quorate heal"));
   const expiryText = `It heals automatically after ${formatDuration(options.for)}.`;
-  printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${expiryText}   ${undo}`);
+  printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${expiryText}   ${undoHint}`);
   const silent = ids.filter((id) => !hasAccepted(outcomes, id));
   if (silent.length > 0) {
     const names = silent.join(", ");
@@ -170,12 +176,12 @@ async function partition(
     sides: options.oneWay ? [sides[0] ?? [], sides.slice(1).flat()] : sides,
     oneWay: options.oneWay,
     forMs: options.for,
-    cuts: cutFields(cuts),
+    cuts: cutsToJson(cuts),
     silent,
   });
 }
 
-function cutFields(cuts: readonly LinkCut[]): JsonValue {
+function cutsToJson(cuts: readonly LinkCut[]): JsonValue {
   return cuts.map(({ from, to }) => ({ from, to }));
 }
 

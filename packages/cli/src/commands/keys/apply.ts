@@ -1,6 +1,6 @@
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { exactBytes } from "../../keys/key-argument.ts";
+import { rawArgumentBytes } from "../../keys/key-argument.ts";
 import { ARGUMENT_HELP, joinNameAndArgument, printReply } from "../../keys/application-call.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { sendRequest } from "../../target/request.ts";
@@ -11,7 +11,7 @@ Examples:
 `;
 
 async function apply(context: CommandContext, commandText: string): Promise<void> {
-  const command = exactBytes(commandText, "command");
+  const command = rawArgumentBytes(commandText, "command");
   const reply = await sendRequest(context, { isWrite: true }, (client) => client.apply(command));
   const typedReplyFields = await printReply(context, reply);
   context.printer.document("ApplyResult", { reply: jsonBytes(reply), ...typedReplyFields });

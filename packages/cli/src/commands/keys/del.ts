@@ -39,7 +39,7 @@ With both outputs redirected, or without a terminal as input, it does neither.
 `;
 
 /** After deleting at least this many keys, the command prints how to undo it. */
-const MANY_KEYS = 10;
+const UNDO_ADVICE_MIN_KEYS = 10;
 
 /** The key argument, and the range_end if there is one. */
 type Bounds = readonly [Uint8Array, Uint8Array | null];
@@ -95,7 +95,7 @@ async function deleteRange(
     throw new CommandError("usage", "--prev-kv and --in-parts cannot be combined");
   }
   if (isInteractive(context) && isEveryKey(bounds, flags)) {
-    await confirmEveryKey(context, flags.yes);
+    await confirmDeletingEveryKey(context, flags.yes);
   }
   const result = await sendRequest(context, { isWrite: true }, async (client) => {
     if (inParts) return deleteInBatches(client, keys);
@@ -118,7 +118,7 @@ async function deleteRange(
     isInteractive(context) &&
     !options.quiet &&
     printer.format !== "json" &&
-    deleted >= MANY_KEYS
+    deleted >= UNDO_ADVICE_MIN_KEYS
   ) {
     const revisionText = inParts
       ? `from revision ${firstRevision} to ${revision}`
@@ -146,7 +146,10 @@ function isInteractive({ stdin, printer, stderr }: CommandContext): boolean {
   return stdin.isTTY === true && (printer.isTerminal || stderr.isTTY === true);
 }
 
-async function confirmEveryKey(context: CommandContext, isConfirmed: boolean): Promise<void> {
+async function confirmDeletingEveryKey(
+  context: CommandContext,
+  isConfirmed: boolean,
+): Promise<void> {
   if (context.stderr.isTTY !== true && !isConfirmed) {
     throw new CommandError("usage", "this would delete every key: add -y to confirm", {
       why: ["stderr is not a terminal, so the command cannot prompt"],
@@ -174,8 +177,10 @@ function undoAdvice(
   [from, to]: Bounds,
   isPrefix: boolean,
 ): string {
-  const differsAt = isPrefix ? -1 : from.findIndex((byte, at) => byte !== to?.[at]);
-  const prefix = formatKeyArguments(differsAt === -1 ? from : from.subarray(0, differsAt));
+  const firstDifferingIndex = isPrefix ? -1 : from.findIndex((byte, at) => byte !== to?.[at]);
+  const prefix = formatKeyArguments(
+    firstDifferingIndex === -1 ? from : from.subarray(0, firstDifferingIndex),
+  );
   const scope = isPrefix ? "" : " (with all later changes under this prefix)";
   return `to undo${scope}: ${hints.rewrite(`quorate revert --to-rev ${revisionBeforeDelete}`)} --prefix ${prefix}`;
 }
@@ -187,10 +192,10 @@ async function printDeleted(
   deleted: number = prevKvs.length,
 ): Promise<void> {
   if (printer.format === "json") return;
-  const text = new RecordPrinter(printer);
-  await text.line(String(deleted));
-  await text.records(prevKvs);
-  await text.end();
+  const recordPrinter = new RecordPrinter(printer);
+  await recordPrinter.line(String(deleted));
+  await recordPrinter.records(prevKvs);
+  await recordPrinter.end();
 }
 
 export function addDelCommand({ program, runAction }: CommandLine): void {

@@ -1,14 +1,14 @@
 import { textOfBytes } from "@quorate/wire/text";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { denialNotice } from "../../keys/denial-notice.ts";
+import { createAccessDeniedReporter } from "../../keys/denial-notice.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordPrinter } from "../../keys/record-printer.ts";
-import { exactBytes } from "../../keys/key-argument.ts";
+import { rawArgumentBytes } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
-import { holdUntilInterrupted, requireCluster } from "./lock.ts";
+import { holdUntilInterrupted, requireClusterReachable } from "./lock.ts";
 
 const EXAMPLES = `
 Examples:
@@ -40,29 +40,32 @@ async function printLeader(
     await printer.printJsonLine("Leader", fields);
     return;
   }
-  const text = new RecordPrinter(printer);
-  await text.key(key);
-  await text.value(value);
-  await text.end();
+  const recordPrinter = new RecordPrinter(printer);
+  await recordPrinter.key(key);
+  await recordPrinter.value(value);
+  await recordPrinter.end();
 }
 
-function lead(
+function campaignAndLead(
   context: CommandContext,
   name: Uint8Array,
   value: Uint8Array,
   ttl: number | null,
 ): Promise<void> {
-  const interrupted = context.interrupts.claim();
+  const interruptSignal = context.interrupts.enableGracefulStop();
   return sendRequest(context, { isWrite: true }, async (client) => {
     try {
-      await requireCluster(client, name, interrupted);
+      await requireClusterReachable(client, name, interruptSignal);
       const ttlMs = holderTtlMs(ttl);
-      await using leadership = await client.campaign(name, value, { ttlMs, signal: interrupted });
+      await using leadership = await client.campaign(name, value, {
+        ttlMs,
+        signal: interruptSignal,
+      });
       const { key, token, signal } = leadership;
       await printLeader(context, { key, value, token });
-      await holdUntilInterrupted(`leadership of "${textOfBytes(name)}"`, signal, interrupted);
+      await holdUntilInterrupted(`leadership of "${textOfBytes(name)}"`, signal, interruptSignal);
     } catch (error) {
-      interrupted.throwIfAborted();
+      interruptSignal.throwIfAborted();
       throw error;
     }
   });
@@ -72,7 +75,7 @@ function listen(context: CommandContext, name: Uint8Array): Promise<void> {
   return sendRequest(context, { isWrite: false }, async (client) => {
     // `observe` retries forever. Do one read first, so that a mistyped endpoint causes an error.
     await client.leader(name);
-    const onDisconnect = denialNotice(context.printer);
+    const onDisconnect = createAccessDeniedReporter(context.printer);
     for await (const { key, value, createRevision } of client.observe(name, { onDisconnect })) {
       await printLeader(context, { key, value, token: createRevision });
     }
@@ -84,10 +87,10 @@ function elect(
   [nameText, valueText]: readonly [string, string | undefined],
   flags: ElectFlags,
 ): Promise<void> {
-  const name = exactBytes(nameText, "key");
+  const name = rawArgumentBytes(nameText, "key");
   if (flags.listen && valueText === undefined) return listen(context, name);
   if (!flags.listen && valueText !== undefined) {
-    return lead(context, name, exactBytes(valueText, "value"), flags.ttl);
+    return campaignAndLead(context, name, rawArgumentBytes(valueText, "value"), flags.ttl);
   }
   throw new CommandError("usage", "elect takes either a value or --listen", {
     try: [`quorate elect scheduler me`, "quorate elect --listen scheduler"],

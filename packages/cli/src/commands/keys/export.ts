@@ -7,10 +7,10 @@ import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { jsonCount } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { ExportFile, type ExportSink } from "../../transfer/export-file.ts";
-import { endLine, headLine, keyLine } from "../../transfer/record-line.ts";
+import { formatEndLine, formatHeaderLine, formatKeyLine } from "../../transfer/record-line.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import {
-  addKeyBase64,
+  addKeyBase64Option,
   parseKeyOrEmpty,
   type KeyFlags,
   startsWith,
@@ -48,7 +48,7 @@ interface ExportPosition {
 }
 
 /** Output is buffered up to this many characters. */
-const CHUNK_CHARACTERS: number = 256 * 1024;
+const OUTPUT_BUFFER_CHARACTERS: number = 256 * 1024;
 
 async function exportKeys(
   context: CommandContext,
@@ -164,34 +164,36 @@ class ExportRun {
   revision: number;
   readonly #context: CommandContext;
   readonly #sink: ExportSink;
-  readonly #start: ExportPosition;
-  #chunk = "";
+  readonly #startPosition: ExportPosition;
+  #outputBuffer = "";
 
   constructor(context: CommandContext, sink: ExportSink, start: ExportPosition) {
     this.#context = context;
     this.#sink = sink;
-    this.#start = start;
+    this.#startPosition = start;
     this.count = start.count;
     this.revision = start.revision;
   }
 
   async run(): Promise<void> {
     const { interrupts, stderr, options } = this.#context;
-    const signal = interrupts.claim();
-    const began = performance.now();
+    const signal = interrupts.enableGracefulStop();
+    const startedAtMs = performance.now();
     using progress = new ProgressLine(stderr, options.quiet);
     progress.show(
-      () => `exporting: ${this.count} keys in ${formatDuration(performance.now() - began)}`,
+      () => `exporting: ${this.count} keys in ${formatDuration(performance.now() - startedAtMs)}`,
     );
-    await sendRequest(this.#context, { isWrite: false }, (client) => this.#read(client, signal));
+    await sendRequest(this.#context, { isWrite: false }, (client) =>
+      this.#exportRange(client, signal),
+    );
   }
 
-  async #read(client: QuorateClient, signal: AbortSignal): Promise<void> {
-    const { prefix, revision, lastWrittenKey } = this.#start;
+  async #exportRange(client: QuorateClient, signal: AbortSignal): Promise<void> {
+    const { prefix, revision, lastWrittenKey } = this.#startPosition;
     const keys = lastWrittenKey === null ? { prefix } : { from: lastWrittenKey };
     const records = client.range(keys, { revision, signal });
     try {
-      await this.#write(records);
+      await this.#writeRecords(records);
     } catch (error) {
       // Keep the complete lines that were read so far.
       await this.#flush();
@@ -200,27 +202,29 @@ class ExportRun {
     }
   }
 
-  async #write(records: RecordStream): Promise<void> {
-    const { prefix, lastWrittenKey, isHeaderWritten } = this.#start;
+  async #writeRecords(records: RecordStream): Promise<void> {
+    const { prefix, lastWrittenKey, isHeaderWritten } = this.#startPosition;
     let next = await records.next();
     this.revision = records.revision;
-    if (!isHeaderWritten) this.#chunk += headLine({ revision: this.revision, prefix });
+    if (!isHeaderWritten) {
+      this.#outputBuffer += formatHeaderLine({ revision: this.revision, prefix });
+    }
     for (; next.done !== true; next = await records.next()) {
       const { key } = next.value;
       if (!startsWith(key, prefix)) break;
       if (lastWrittenKey !== null && Buffer.compare(key, lastWrittenKey) === 0) continue;
-      this.#chunk += keyLine(next.value);
+      this.#outputBuffer += formatKeyLine(next.value);
       this.count += 1;
-      if (this.#chunk.length >= CHUNK_CHARACTERS) await this.#flush();
+      if (this.#outputBuffer.length >= OUTPUT_BUFFER_CHARACTERS) await this.#flush();
     }
     await records.return();
-    this.#chunk += endLine(this.count);
+    this.#outputBuffer += formatEndLine(this.count);
     await this.#flush();
   }
 
   async #flush(): Promise<void> {
-    const chunk = this.#chunk;
-    this.#chunk = "";
+    const chunk = this.#outputBuffer;
+    this.#outputBuffer = "";
     if (chunk !== "") await this.#sink.write(chunk);
   }
 }
@@ -238,7 +242,7 @@ export function addExportCommand({ program, runAction }: CommandLine): void {
       wholeNumberArgument("--rev", 0, Number.MAX_SAFE_INTEGER),
     )
     .option("--resume", "continue an interrupted export", false);
-  addKeyBase64(command)
+  addKeyBase64Option(command)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ExportFlags) =>
       runAction((context) => exportKeys(context, file, flags)),

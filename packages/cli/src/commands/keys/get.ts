@@ -24,7 +24,7 @@ import {
 } from "../../keys/range-argument.ts";
 import { addSelectFlags, type SelectFlags, parseSelectFlags } from "../../keys/select-flags.ts";
 import { recordFields } from "../../keys/record-json.ts";
-import { orderedRange, PAGE_KEYS } from "../../keys/ordered-range.ts";
+import { orderedRange, KEYS_PER_PAGE } from "../../keys/ordered-range.ts";
 
 const EXAMPLES = `
 Examples:
@@ -65,29 +65,35 @@ interface GetFlags extends RangeFlags, SelectFlags {
 
 /** Parses `--consistency`, including etcdctl's one-letter forms. */
 function consistencyArgument(text: string): ReadConsistency {
-  const level = LEVELS.find((known) => known === text || known === LEVEL_ABBREVIATIONS[text]);
+  const level = CONSISTENCY_LEVELS.find(
+    (known) => known === text || known === CONSISTENCY_ABBREVIATIONS[text],
+  );
   if (level !== undefined) return level;
-  throw new InvalidArgumentError(`Allowed choices are ${LEVELS.join(", ")}.`);
+  throw new InvalidArgumentError(`Allowed choices are ${CONSISTENCY_LEVELS.join(", ")}.`);
 }
 
-const LEVELS = ["linearizable", "stale"] as const;
-const LEVEL_ABBREVIATIONS: Readonly<Record<string, ReadConsistency>> = {
+const CONSISTENCY_LEVELS = ["linearizable", "stale"] as const;
+const CONSISTENCY_ABBREVIATIONS: Readonly<Record<string, ReadConsistency>> = {
   l: "linearizable",
   s: "stale",
 };
 
-function notFound(key: Uint8Array, revision: number, staleMs: number | null): CommandError {
+function keyNotFoundError(
+  key: Uint8Array,
+  revision: number,
+  staleReadAgeMs: number | null,
+): CommandError {
   return new CommandError("notFound", `key ${describeKey(key)} not found (revision ${revision})`, {
     why:
-      staleMs === null
+      staleReadAgeMs === null
         ? []
-        : [`this was a stale read of one node's state, ${describeAge(staleMs)}`],
+        : [`this was a stale read of one node's state, ${describeAge(staleReadAgeMs)}`],
     try: [`quorate put ${formatKeyArguments(key)} VALUE`],
   });
 }
 
 /** The value with terminal controls escaped. */
-function shownValue(value: Uint8Array): string {
+function escapeForTerminal(value: Uint8Array): string {
   return visibleLines(textOfBytes(value));
 }
 
@@ -149,12 +155,12 @@ async function getKey(
     { isWrite: false },
     (client) => readKey(client, key, settings),
   );
-  if (found === null) throw notFound(key, revision, consistency === "stale" ? ageMs : null);
+  if (found === null) throw keyNotFoundError(key, revision, consistency === "stale" ? ageMs : null);
   const { printer } = context;
   if (printer.format !== "json" || valueOnly) {
-    const isExact = valueOnly || !printer.isTerminal;
+    const printsRawBytes = valueOnly || !printer.isTerminal;
     if (printer.isHex) printer.bytes(hexText(found.value));
-    else printer.bytes(isExact ? found.value : shownValue(found.value));
+    else printer.bytes(printsRawBytes ? found.value : escapeForTerminal(found.value));
     // With `--value-only`, add a newline only on a terminal, so that the shell prompt starts on its
     // own line.
     if (!valueOnly || printer.isTerminal) printer.bytes("\n");
@@ -182,7 +188,7 @@ export function addGetCommand({ program, runAction }: CommandLine): void {
   addSelectFlags(addRangeArguments(command))
     .addOption(
       new Option("--consistency <level>", "a linearizable read sees every acknowledged write")
-        .choices(LEVELS)
+        .choices(CONSISTENCY_LEVELS)
         .argParser(consistencyArgument)
         .default("linearizable"),
     )
@@ -228,13 +234,13 @@ async function getRange(
       for await (const chunk of chunks) await printer.writeAndDrain(chunk);
     } else if (countOnly) printer.bytes(`${(await client.list(keys, options)).count}\n`);
     else {
-      const text = new RecordPrinter(printer);
+      const recordPrinter = new RecordPrinter(printer);
       for await (const { key, value } of await readRange(client, keys, options)) {
-        if (!settings.valueOnly) await text.key(key);
+        if (!settings.valueOnly) await recordPrinter.key(key);
         // With `keysOnly`, print an empty line even if the value was fetched for sorting.
-        await (keysOnly ? text.line("") : text.value(value));
+        await (keysOnly ? recordPrinter.line("") : recordPrinter.value(value));
       }
-      await text.end();
+      await recordPrinter.end();
     }
   });
 }
@@ -244,7 +250,7 @@ async function getRange(
  * than reading the whole range into this process.
  */
 function isSmallResult({ limit = 0, countOnly = false }: SelectOptions): boolean {
-  return countOnly || (limit > 0 && limit <= PAGE_KEYS);
+  return countOnly || (limit > 0 && limit <= KEYS_PER_PAGE);
 }
 
 async function readRange(
@@ -265,9 +271,9 @@ async function readRangeWithCount(
 ): Promise<Omit<ListResult, "kvs"> & { readonly kvs: Records }> {
   if (isSmallResult(options)) return client.list(keys, options);
   const { limit = 0, revision: requestedRevision = 0 } = options;
-  const counted = await client.list(keys, { ...options, countOnly: true });
-  if (counted.count === 0) return counted;
-  const revision = requestedRevision === 0 ? counted.revision : requestedRevision;
+  const countResult = await client.list(keys, { ...options, countOnly: true });
+  if (countResult.count === 0) return countResult;
+  const revision = requestedRevision === 0 ? countResult.revision : requestedRevision;
   const kvs = orderedRange(client, keys, { ...options, revision });
-  return { ...counted, more: limit > 0 && counted.count > limit, kvs };
+  return { ...countResult, more: limit > 0 && countResult.count > limit, kvs };
 }

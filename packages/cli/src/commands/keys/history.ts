@@ -50,8 +50,8 @@ const COLUMNS: readonly TableColumn[] = [
  * A long history is printed as several tables, to bound the memory used. A table ends when it
  * reaches either of these two limits.
  */
-const TABLE_ROWS = 500;
-const TABLE_CHARACTERS: number = 1024 * 1024;
+const TABLE_MAX_ROWS = 500;
+const TABLE_MAX_CHARACTERS: number = 1024 * 1024;
 const SHOWN_VALUE_BYTES = 80;
 const DIFF_TONES = { "-": "bad", "+": "good", " ": "dim", "…": "dim" } as const;
 
@@ -69,7 +69,7 @@ async function history(
     const changes = client.history(keys, { limit });
     const count =
       diff || printer.format === "json"
-        ? await printEach(printer, changes, diff ? client : null)
+        ? await printDiffsOrJson(printer, changes, diff ? client : null)
         : await printTables(printer, changes);
     const { compactRevision } = changes;
     const advice = kind === "range" ? "" : "; for all keys that begin with this one, add --prefix";
@@ -98,7 +98,7 @@ async function printTables(printer: Printer, changes: Changes): Promise<number> 
     rows.push(row);
     count += 1;
     characters += value.length + change.key.length;
-    if (rows.length < TABLE_ROWS && characters < TABLE_CHARACTERS) continue;
+    if (rows.length < TABLE_MAX_ROWS && characters < TABLE_MAX_CHARACTERS) continue;
     flush();
     // The empty write waits for stdout to drain, in case its reader is slow.
     await printer.writeAndDrain("");
@@ -111,7 +111,7 @@ async function printTables(printer: Printer, changes: Changes): Promise<number> 
  * Prints each change as a diff or a JSON entry, and returns their number.
  * @param client Used to read the previous values. Null if they are not wanted.
  */
-async function printEach(
+async function printDiffsOrJson(
   printer: Printer,
   changes: Changes,
   client: QuorateClient | null,
@@ -150,11 +150,11 @@ async function printEach(
 function createPreviousRecordReader(
   client: QuorateClient,
 ): (change: HistoryChange) => Promise<PreviousRecord> {
-  let current = { revision: 0, puts: new Set<string>() };
+  let seenInRevision = { revision: 0, puts: new Set<string>() };
   return async ({ type, key, revision, version }) => {
-    if (current.revision !== revision) current = { revision, puts: new Set() };
-    if (type === "put") current.puts.add(hexText(key));
-    if (!current.puts.has(hexText(key))) {
+    if (seenInRevision.revision !== revision) seenInRevision = { revision, puts: new Set() };
+    if (type === "put") seenInRevision.puts.add(hexText(key));
+    if (!seenInRevision.puts.has(hexText(key))) {
       const sameRevisionChanges = client.history(key, {
         fromRevision: revision,
         toRevision: revision,
@@ -183,12 +183,12 @@ function diffLines(printer: Printer, change: HistoryChange, previous: PreviousRe
   const heading = paint("strong", changeCells(printer, change).join("  "));
   const linesOf = (value: Uint8Array): string[] =>
     isHex ? [hexText(value)] : textOfBytes(value).split("\n");
-  const after = change.type === "put" ? linesOf(change.value) : [];
+  const newLines = change.type === "put" ? linesOf(change.value) : [];
   if (previous === "compacted") {
-    const lines = after.map((text) => `  ${visibleText(text)}`);
+    const lines = newLines.map((text) => `  ${visibleText(text)}`);
     return [heading, paint("dim", "(the previous value is compacted)"), ...lines];
   }
-  const lines = lineDiff(previous === null ? [] : linesOf(previous.value), after).map(
+  const lines = lineDiff(previous === null ? [] : linesOf(previous.value), newLines).map(
     ({ sign, text }) => paint(DIFF_TONES[sign], `${sign} ${visibleText(text)}`),
   );
   return lines.length === 0 ? [heading, paint("dim", "(the same value)")] : [heading, ...lines];

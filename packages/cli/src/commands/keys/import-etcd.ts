@@ -9,7 +9,11 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
-import { type AccessPlan, planAccess, readEtcdAccess } from "../../transfer/etcd/access-plan.ts";
+import {
+  type AccessPlan,
+  planAccessImport,
+  readEtcdAccess,
+} from "../../transfer/etcd/access-plan.ts";
 import { EtcdPages } from "../../transfer/etcd/etcd-pages.ts";
 import {
   EtcdSource,
@@ -21,7 +25,7 @@ import { formatCount } from "../../transfer/import-formats.ts";
 import type { InputFlags } from "../../transfer/import-input.ts";
 import { printPlan } from "../../transfer/import-plan.ts";
 import { KeyWriter, type ImportOutcome } from "../../transfer/key-writer.ts";
-import type { NumberedKey } from "../../transfer/read-keys.ts";
+import type { KeyWithLineNumber } from "../../transfer/read-keys.ts";
 import { parseKeyOrEmpty, describeKey } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 import { withFileErrors } from "../../shell/file-failure.ts";
@@ -81,32 +85,32 @@ class EtcdImport {
     const pages = await EtcdPages.open(this.#source, parseKeyOrEmpty(flags.prefix, flags));
     // Read the users and roles of both clusters first, so that a missing permission is found before
     // anything is written.
-    const access = flags.users
-      ? planAccess(await readEtcdAccess(this.#source), await client.auth.info())
+    const accessPlan = flags.users
+      ? planAccessImport(await readEtcdAccess(this.#source), await client.auth.info())
       : EMPTY_ACCESS_PLAN;
     printer.line(`etcd has ${formatCount(pages.keyCount, "key")} at revision ${pages.revision}`);
-    for (const changes of flags.dryRun ? [] : [...access.roles, ...access.users]) {
+    for (const changes of flags.dryRun ? [] : [...accessPlan.roles, ...accessPlan.users]) {
       await client.auth.change(changes);
     }
     const leases = new LeaseCopier(this.#source, flags.dryRun ? null : client);
-    const keys = this.#keys(pages, leases);
+    const keys = this.#grantLeasesAndYieldKeys(pages, leases);
     const { summary, kind, fields } = flags.dryRun
       ? await printPlan(printer, client, keys, flags)
       : await this.#write(client, keys, pages.keyCount);
     printer.line(summary);
     const createdCounts = {
       leases: leases.grantedCount,
-      roles: access.roles.length,
-      users: access.users.length,
+      roles: accessPlan.roles.length,
+      users: accessPlan.users.length,
     };
     if (createdCounts.leases > 0) {
       printer.line(`granted ${formatCount(createdCounts.leases, "lease")}`);
     }
     if (flags.users) {
-      const what = `${formatCount(createdCounts.roles, "role")} and ${formatCount(createdCounts.users, "user")}`;
-      printer.line(`${flags.dryRun ? "would add" : "added"} ${what}`);
+      const rolesAndUsersText = `${formatCount(createdCounts.roles, "role")} and ${formatCount(createdCounts.users, "user")}`;
+      printer.line(`${flags.dryRun ? "would add" : "added"} ${rolesAndUsersText}`);
     }
-    const notes = this.#notes(access);
+    const notes = this.#notes(accessPlan);
     for (const note of notes) printer.note(note);
     const source = { format: "etcd", sourceRevision: jsonCount(pages.revision) };
     return {
@@ -118,13 +122,13 @@ class EtcdImport {
 
   async #write(
     client: QuorateClient,
-    keys: AsyncIterable<NumberedKey>,
+    keys: AsyncIterable<KeyWithLineNumber>,
     total: number,
   ): Promise<ImportOutcome> {
-    const began = performance.now();
+    const startedAtMs = performance.now();
     this.#progress.show(
       () =>
-        `importing: ${this.#keysRead} of ${total} keys in ${formatDuration(performance.now() - began)}`,
+        `importing: ${this.#keysRead} of ${total} keys in ${formatDuration(performance.now() - startedAtMs)}`,
     );
     const writer = new KeyWriter(client, this.#flags);
     try {
@@ -142,14 +146,17 @@ class EtcdImport {
    * Yields the keys to write, with the `--into` prefix added. Each key's lease is granted before
    * the key is yielded.
    */
-  async *#keys(pages: EtcdPages, leases: LeaseCopier): AsyncGenerator<NumberedKey> {
+  async *#grantLeasesAndYieldKeys(
+    pages: EtcdPages,
+    leases: LeaseCopier,
+  ): AsyncGenerator<KeyWithLineNumber> {
     const keepsLeases = !this.#flags.leased;
-    const into = parseKeyOrEmpty(this.#flags.into, this.#flags);
+    const destinationPrefix = parseKeyOrEmpty(this.#flags.into, this.#flags);
     for await (const page of pages) {
       if (keepsLeases) await leases.copy(page.flatMap(({ lease }) => lease ?? []));
       for (const record of page) {
         this.#keysRead += 1;
-        const key = Buffer.concat([into, record.key]);
+        const key = Buffer.concat([destinationPrefix, record.key]);
         const lease = keepsLeases ? record.lease : null;
         if (lease !== null && !leases.isAlive(lease)) this.#expiredCount += 1;
         else if (key.length > KEY_MAX_BYTES || record.value.length > VALUE_MAX_BYTES) {
@@ -185,14 +192,14 @@ class EtcdImport {
   }
 
   #notes({ notes, users }: AccessPlan): string[] {
-    const expired = `skipped ${formatCount(this.#expiredCount, "key")} whose lease has ended meanwhile`;
-    const passwords = this.#context.printer.hints.rewrite(
+    const expiredNote = `skipped ${formatCount(this.#expiredCount, "key")} whose lease has ended meanwhile`;
+    const passwordNote = this.#context.printer.hints.rewrite(
       "etcd does not reveal passwords, so the new users have none: quorate user passwd USER",
     );
     return [
-      ...(this.#expiredCount > 0 ? [expired] : []),
+      ...(this.#expiredCount > 0 ? [expiredNote] : []),
       ...notes,
-      ...(users.length > 0 ? [passwords] : []),
+      ...(users.length > 0 ? [passwordNote] : []),
     ];
   }
 }
@@ -217,7 +224,7 @@ export async function importFromEtcd(
 ): Promise<void> {
   checkFlags(flags);
   const settings = await sourceSettings(context, urls, flags);
-  const signal = context.interrupts.claim();
+  const signal = context.interrupts.enableGracefulStop();
   const source = new EtcdSource({ ...settings, signal });
   try {
     await new EtcdImport(context, flags, source).run();
@@ -240,20 +247,20 @@ interface SourceFlags {
   readonly etcdUser?: string;
 }
 
-const LOGIN = { flag: "--etcd-user", variable: "QUORATE_ETCD_PASSWORD" };
+const ETCD_PASSWORD_SOURCES = { flag: "--etcd-user", variable: "QUORATE_ETCD_PASSWORD" };
 
 /** @throws CommandError `usage`, before anything is contacted. */
 async function sourceSettings(
   context: CommandContext,
-  argument: string,
+  commaSeparatedUrls: string,
   flags: SourceFlags,
 ): Promise<Omit<SourceSettings, "signal">> {
-  const urls = argument.split(",").map(parseUrl);
+  const urls = commaSeparatedUrls.split(",").map(parseUrl);
   const tls = readTls(flags);
   if (Object.keys(tls).length > 0 && urls.some((url) => url.startsWith("http:"))) {
     throw new CommandError("usage", "--etcd-cacert and --etcd-cert need https:// in every URL");
   }
-  const password = await resolvePassword(flags.etcdUser, context, LOGIN);
+  const password = await resolvePassword(flags.etcdUser, context, ETCD_PASSWORD_SOURCES);
   const login = password === null ? null : { user: flags.etcdUser?.split(":")[0] ?? "", password };
   return { urls, tls, login, timeoutMs: context.options.timeoutMs };
 }

@@ -14,7 +14,7 @@ import { printPlan } from "../../transfer/import-plan.ts";
 import { KeyWriter, type ImportOutcome } from "../../transfer/key-writer.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import type { ImportFlags } from "./import-etcd.ts";
-import { addKeyBase64 } from "../../keys/key-argument.ts";
+import { addKeyBase64Option } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
@@ -56,16 +56,16 @@ class ImportRun {
   readonly #input: ImportInput;
   readonly #progress: ProgressLine;
   /** The line from which to resume after a failure. */
-  #nextLine: number;
+  #resumeLine: number;
 
   constructor(context: CommandContext, file: string, flags: ImportFlags) {
     this.#context = context;
     this.#file = file;
     this.#flags = flags;
-    this.#signal = context.interrupts.claim();
+    this.#signal = context.interrupts.enableGracefulStop();
     this.#input = new ImportInput(context, file, flags, this.#signal);
     this.#progress = new ProgressLine(context.stderr, context.options.quiet);
-    this.#nextLine = flags.fromLine;
+    this.#resumeLine = flags.fromLine;
   }
 
   async run(): Promise<void> {
@@ -98,11 +98,11 @@ class ImportRun {
 
   async #import(client: QuorateClient): Promise<void> {
     const input = this.#input;
-    const began = performance.now();
+    const startedMs = performance.now();
     this.#progress.show(() => {
       const keys =
         input.totalKeys === null ? input.keysRead : `${input.keysRead} of ${input.totalKeys}`;
-      return `importing: ${keys} keys in ${formatDuration(performance.now() - began)}`;
+      return `importing: ${keys} keys in ${formatDuration(performance.now() - startedMs)}`;
     });
     const writer = new KeyWriter(client, this.#flags);
     try {
@@ -110,7 +110,7 @@ class ImportRun {
       await writer.flush();
     } catch (error) {
       await writer.flushWithoutThrowing();
-      this.#nextLine = writer.firstUnwrittenLine ?? input.nextLine;
+      this.#resumeLine = writer.firstUnwrittenLine ?? input.nextLine;
       throw error;
     }
     this.#progress.end();
@@ -133,7 +133,7 @@ class ImportRun {
   #withResumeAdvice(error: unknown): unknown {
     const isInterrupted = error instanceof Error && error.name === "AbortError";
     const cause: unknown = isInterrupted ? this.#signal.reason : error;
-    const line = this.#nextLine;
+    const line = this.#resumeLine;
     if (line <= this.#flags.fromLine) return cause;
     if (!this.#input.isJsonLines) {
       const why = "some keys may have been imported; running the command again skips them";
@@ -146,7 +146,7 @@ class ImportRun {
   /** The command that resumes this import at `line`. */
   #resumeCommand(line: number): string {
     const { prefix, into, keyBase64, leased, ifAbsent } = this.#flags;
-    const words = [
+    const commandParts = [
       ["quorate import", quoteForShell(this.#file)],
       prefix === "" ? [] : ["--prefix", quoteForShell(prefix)],
       into === "" ? [] : ["--into", quoteForShell(into)],
@@ -155,7 +155,7 @@ class ImportRun {
       ifAbsent ? ["--if-absent"] : [],
       ["--from-line", String(line)],
     ];
-    return words.flat().join(" ");
+    return commandParts.flat().join(" ");
   }
 }
 
@@ -216,7 +216,7 @@ export function addImportCommand({ program, runAction }: CommandLine): void {
       "--etcd-user <name>",
       "a user of etcd; its password is QUORATE_ETCD_PASSWORD, or asked for",
     );
-  addKeyBase64(command)
+  addKeyBase64Option(command)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ImportFlags) =>
       runAction((context) => runImport(context, file, flags)),

@@ -36,7 +36,7 @@ TTLs run on the cluster's own clock, so a change of leader does not reset them.
 /** A lease is renewed after this fraction of its TTL. */
 const RENEWAL_FRACTION = 1 / 3;
 /** The longest delay that a timer supports. A longer one would fire at once. */
-const PAUSE_MAX_MS: number = 2 ** 31 - 1;
+const TIMER_DELAY_MAX_MS: number = 2 ** 31 - 1;
 
 async function grant(context: CommandContext, ttlMs: number): Promise<void> {
   const { printer } = context;
@@ -55,12 +55,12 @@ async function keepAlive(
   const { printer } = context;
   await sendRequest(context, { isWrite: true }, async (client) => {
     let ttlMs = await client.keepLeaseAlive(id);
-    if (once && ttlMs === null) throw noLease(id);
+    if (once && ttlMs === null) throw leaseNotFoundError(id);
     while (ttlMs !== null) {
       printer.line(`lease ${id} keepalived with TTL(${inSeconds(ttlMs)})`);
       await printer.printJsonLine("LeaseKeepAlive", { id, ttlMs });
       if (once) return;
-      const pauseMs = Math.min(ttlMs * RENEWAL_FRACTION, PAUSE_MAX_MS);
+      const pauseMs = Math.min(ttlMs * RENEWAL_FRACTION, TIMER_DELAY_MAX_MS);
       await sleep(pauseMs);
       const timeoutMs = ttlMs - pauseMs;
       ttlMs = await retryDuringOutage(context, () => client.keepLeaseAlive(id, { timeoutMs }));
@@ -89,7 +89,7 @@ async function retryDuringOutage<Result>(
   }
 }
 
-function noLease(id: LeaseId): CommandError {
+function leaseNotFoundError(id: LeaseId): CommandError {
   return new CommandError(
     "notFound",
     `lease ${id} not found: it expired, was revoked, or never existed`,
@@ -105,7 +105,7 @@ async function revoke(context: CommandContext, id: LeaseId): Promise<void> {
     // Check that the lease exists first. The client library revokes a missing lease without error,
     // which would hide a mistyped ID.
     const { ttlMs } = await client.timeToLive(id);
-    if (ttlMs === null) throw noLease(id);
+    if (ttlMs === null) throw leaseNotFoundError(id);
     await client.revokeLease(id);
   });
   printer.line(`lease ${id} revoked`);
@@ -124,10 +124,10 @@ async function timeToLive(
   const { ttlMs, grantedTtlMs, keys } = leaseInfo;
   if (ttlMs === null) printer.line(`lease ${id} already expired`);
   else {
-    const times = `TTL(${inSeconds(grantedTtlMs)}s), remaining(${Math.floor(ttlMs / 1_000)}s)`;
+    const ttlText = `TTL(${inSeconds(grantedTtlMs)}s), remaining(${Math.floor(ttlMs / 1_000)}s)`;
     const names = keys.map(printer.isHex ? hexText : textOfBytes).join(" ");
     const attached = includesKeys ? `, attached keys([${names}])` : "";
-    printer.line(`lease ${id} granted with ${times}${attached}`);
+    printer.line(`lease ${id} granted with ${ttlText}${attached}`);
   }
   printer.document("LeaseTimeToLive", {
     id,
@@ -151,22 +151,22 @@ export function addLeaseCommand({ program, runAction }: CommandLine): void {
     .description("A lease expires unless it is kept alive, and its keys are then deleted.")
     .addHelpText("after", EXAMPLES)
     .helpCommand(false);
-  const withLeaseId = (name: string, summary: string): Command =>
+  const addSubcommandWithLeaseId = (name: string, summary: string): Command =>
     lease.command(name).summary(summary).argument("<lease>", "lease id", leaseIdArgument);
   lease
     .command("grant")
     .summary("create a lease")
     .argument("<ttl>", "seconds, or a duration: 60, 1.5m", leaseTtlArgument)
     .action((ttlMs: number) => runAction((context) => grant(context, ttlMs)));
-  withLeaseId("keep-alive", "renew a lease repeatedly, until Ctrl-C")
+  addSubcommandWithLeaseId("keep-alive", "renew a lease repeatedly, until Ctrl-C")
     .option("--once", "renew once and exit", false)
     .action((id: LeaseId, flags: { readonly once: boolean }) =>
       runAction((context) => keepAlive(context, id, flags)),
     );
-  withLeaseId("revoke", "end a lease and delete its keys").action((id: LeaseId) =>
+  addSubcommandWithLeaseId("revoke", "end a lease and delete its keys").action((id: LeaseId) =>
     runAction((context) => revoke(context, id)),
   );
-  withLeaseId("ttl", "show a lease's remaining time")
+  addSubcommandWithLeaseId("ttl", "show a lease's remaining time")
     .alias("timetolive")
     .option("--keys", "also list its keys", false)
     .action((id: LeaseId, flags: { readonly keys: boolean }) =>

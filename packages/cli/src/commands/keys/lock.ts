@@ -10,7 +10,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordPrinter } from "../../keys/record-printer.ts";
-import { exactBytes } from "../../keys/key-argument.ts";
+import { rawArgumentBytes } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
 
@@ -36,15 +36,15 @@ interface LockFlags {
 async function lock(
   context: CommandContext,
   nameText: string,
-  words: readonly string[],
+  commandArgs: readonly string[],
   { ttl, grace }: LockFlags,
 ): Promise<number | void> {
-  const name = exactBytes(nameText, "key");
-  const interrupted = context.interrupts.claim();
+  const name = rawArgumentBytes(nameText, "key");
+  const interrupted = context.interrupts.enableGracefulStop();
   return sendRequest(context, { isWrite: true }, async (client) => {
     let heldLock: Lock;
     try {
-      await requireCluster(client, name, interrupted);
+      await requireClusterReachable(client, name, interrupted);
       heldLock = await client.lock(name, { ttlMs: holderTtlMs(ttl), signal: interrupted });
     } catch (error) {
       interrupted.throwIfAborted();
@@ -53,7 +53,7 @@ async function lock(
     const subject = `the lock "${nameText}"`;
     try {
       const options = { subject, grace, interrupted };
-      if (words.length > 0) return await runWithLock(context, heldLock, words, options);
+      if (commandArgs.length > 0) return await runWithLock(context, heldLock, commandArgs, options);
       await printLock(context, heldLock);
       await holdUntilInterrupted(subject, heldLock.signal, interrupted);
       return undefined;
@@ -74,7 +74,7 @@ async function lock(
  * Checks with one read that the cluster is reachable. Acquiring a lock or campaigning retries
  * forever, so a mistyped endpoint would otherwise hang.
  */
-export async function requireCluster(
+export async function requireClusterReachable(
   client: QuorateClient,
   name: Uint8Array,
   signal: AbortSignal,
@@ -91,25 +91,25 @@ export async function requireCluster(
 async function printLock({ printer }: CommandContext, { key, token }: Lock): Promise<void> {
   printer.document("Lock", { key: jsonBytes(key), token: jsonCount(token) });
   if (printer.format === "json") return;
-  const text = new RecordPrinter(printer);
-  await text.key(key);
-  await text.line("");
-  await text.end();
+  const recordPrinter = new RecordPrinter(printer);
+  await recordPrinter.key(key);
+  await recordPrinter.line("");
+  await recordPrinter.end();
 }
 
 /** Resolves when the user interrupts. @throws CommandError `failed` if the lease is lost first. */
 export async function holdUntilInterrupted(
   subject: string,
-  lost: AbortSignal,
+  lostSignal: AbortSignal,
   interrupted: AbortSignal,
 ): Promise<void> {
-  const lostOrInterrupted = AbortSignal.any([lost, interrupted]);
+  const lostOrInterrupted = AbortSignal.any([lostSignal, interrupted]);
   if (!lostOrInterrupted.aborted) await once(lostOrInterrupted, "abort");
-  if (!interrupted.aborted) throw lostError(subject, lost);
+  if (!interrupted.aborted) throw lostError(subject, lostSignal);
 }
 
-function lostError(subject: string, lost: AbortSignal): CommandError {
-  const { reason } = lost as { readonly reason: unknown };
+function lostError(subject: string, lostSignal: AbortSignal): CommandError {
+  const { reason } = lostSignal as { readonly reason: unknown };
   return new CommandError("failed", `${subject} was lost: another client may hold it now`, {
     why: reason instanceof Error ? [reason.message] : [],
   });
@@ -125,7 +125,7 @@ interface RunOptions {
 async function runWithLock(
   context: CommandContext,
   heldLock: Lock,
-  words: readonly string[],
+  commandArgs: readonly string[],
   { subject, grace, interrupted }: RunOptions,
 ): Promise<number> {
   const key = textOfBytes(heldLock.key);
@@ -147,16 +147,21 @@ async function runWithLock(
   const relay = new SignalRelay(forward, { isDetached });
   try {
     const marker = `QUORATE_LOCK_KEY=${key}`;
-    const child = await ChildCommand.start(words, { environment, input: null, isDetached, marker });
+    const child = await ChildCommand.start(commandArgs, {
+      environment,
+      input: null,
+      isDetached,
+      marker,
+    });
     started.resolve(child);
     context.interrupts.removeHandlers();
     // Forward an interrupt that arrived while the child was starting.
     if (interrupted.aborted) child.signal("SIGTERM");
-    const lost = heldLock.signal;
-    if (!lost.aborted) await Promise.race([child.ended, once(lost, "abort")]);
+    const lostSignal = heldLock.signal;
+    if (!lostSignal.aborted) await Promise.race([child.ended, once(lostSignal, "abort")]);
     if (!heldLock.signal.aborted) return await child.ended;
     await child.terminate(grace);
-    throw lostError(subject, lost);
+    throw lostError(subject, lostSignal);
   } finally {
     relay.end();
   }
@@ -176,7 +181,7 @@ export function addLockCommand({ program, runAction }: CommandLine): void {
         .argParser(durationArgument),
     )
     .addHelpText("after", EXAMPLES)
-    .action((name: string, words: string[], flags: LockFlags) =>
-      runAction((context) => lock(context, name, words, flags)),
+    .action((name: string, commandArgs: string[], flags: LockFlags) =>
+      runAction((context) => lock(context, name, commandArgs, flags)),
     );
 }

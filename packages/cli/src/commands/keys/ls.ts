@@ -2,7 +2,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { RecordPrinter } from "../../keys/record-printer.ts";
-import { addKeyBase64, parseKeyOrEmpty, type KeyFlags } from "../../keys/key-argument.ts";
+import { addKeyBase64Option, parseKeyOrEmpty, type KeyFlags } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
@@ -33,7 +33,7 @@ export function addLsCommand({ program, runAction }: CommandLine): void {
     .summary("list keys, one per line")
     .description("Lists the keys that begin with a prefix, or all keys if none is given.")
     .argument("[prefix]", "text, or any bytes", "");
-  addKeyBase64(command)
+  addKeyBase64Option(command)
     .addHelpText("after", EXAMPLES)
     .action((prefix: string, flags: KeyFlags) =>
       runAction((context) => ls(context, prefix, flags)),

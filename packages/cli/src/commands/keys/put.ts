@@ -8,7 +8,12 @@ import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { previousRecordFields } from "../../keys/record-json.ts";
 import { RecordPrinter } from "../../keys/record-printer.ts";
 import { type Input, openInput } from "../../input/input-file.ts";
-import { addKeyArgument, exactBytes, type KeyFlags, parseKey } from "../../keys/key-argument.ts";
+import {
+  addKeyArgument,
+  rawArgumentBytes,
+  type KeyFlags,
+  parseKey,
+} from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 import { addPutFlags, type PutChoiceFlags, parsePutFlags } from "../../keys/put-flags.ts";
 import {
@@ -32,7 +37,7 @@ interface PutFlags extends ConditionFlags, KeyFlags, PutChoiceFlags {
 }
 
 /** Reads the whole input, without converting its encoding or line endings. */
-async function readValue(input: Input, from: string): Promise<Uint8Array> {
+async function readValue(input: Input, sourceName: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
   for await (const chunk of input) {
@@ -42,7 +47,7 @@ async function readValue(input: Input, from: string): Promise<Uint8Array> {
     if (sizeBytes <= VALUE_MAX_BYTES) continue;
     throw new CommandError(
       "failed",
-      `the value from ${from} exceeds the limit of ${VALUE_MAX_BYTES} bytes`,
+      `the value from ${sourceName} exceeds the limit of ${VALUE_MAX_BYTES} bytes`,
     );
   }
   return Buffer.concat(chunks);
@@ -54,14 +59,16 @@ async function resolveValue(
   text: string | undefined,
   { file, ignoreValue }: PutFlags,
 ): Promise<Uint8Array> {
-  const given = [text, file, ignoreValue ? "" : undefined].filter((one) => one !== undefined);
-  if (given.length > 1) {
+  const valueSources = [text, file, ignoreValue ? "" : undefined].filter(
+    (one) => one !== undefined,
+  );
+  if (valueSources.length > 1) {
     throw new CommandError("usage", "more than one value was given", {
       why: ["use only one of a value argument, --file and --ignore-value"],
     });
   }
   if (ignoreValue) return new Uint8Array(0);
-  if (text !== undefined && text !== "-") return exactBytes(text, "value");
+  if (text !== undefined && text !== "-") return rawArgumentBytes(text, "value");
   if (file !== undefined && file !== "-") return readValue(await openInput(context, file), file);
   const { stdin, printer } = context;
   if (stdin.isTTY === true) printer.note("type the value, then Enter and Ctrl-D");
@@ -77,19 +84,19 @@ async function put(
   const ifRevision = requiredRevision(flags);
   const putOptions = parsePutFlags(flags);
   const value = await resolveValue(context, valueText, flags);
-  const began = performance.now();
+  const startedAtMs = performance.now();
   const result = await sendRequest(context, { isWrite: true }, (client) =>
     client.put(key, value, { ifRevision, ...putOptions }),
   );
-  const tookMs = performance.now() - began;
+  const tookMs = performance.now() - startedAtMs;
   const { printer } = context;
   const details = `(revision ${result.revision}, ${formatDuration(tookMs)})`;
   printer.line(printer.isTerminal ? `OK ${printer.paint("dim", details)}` : "OK");
   const previous = result.prevKv ?? null;
   if (printer.format !== "json" && previous !== null) {
-    const text = new RecordPrinter(printer);
-    await text.record(previous);
-    await text.end();
+    const recordPrinter = new RecordPrinter(printer);
+    await recordPrinter.record(previous);
+    await recordPrinter.end();
   }
   printer.document("PutResult", {
     key: jsonBytes(key),

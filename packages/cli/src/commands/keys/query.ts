@@ -3,7 +3,7 @@ import { Option } from "commander";
 
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { exactBytes } from "../../keys/key-argument.ts";
+import { rawArgumentBytes } from "../../keys/key-argument.ts";
 import { ARGUMENT_HELP, joinNameAndArgument, printReply } from "../../keys/application-call.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { formatDuration } from "../../shell/durations.ts";
@@ -25,7 +25,7 @@ interface QueryFlags {
 }
 
 async function query(context: CommandContext, queryText: string, flags: QueryFlags): Promise<void> {
-  const bytes = exactBytes(queryText, "query");
+  const bytes = rawArgumentBytes(queryText, "query");
   const { consistency, maxStaleness, wait: waitMs = 0 } = flags;
   const freshness = maxStaleness === undefined ? { consistency } : { maxStalenessMs: maxStaleness };
   const reply = await sendRequest(context, { isWrite: false }, (client) =>

@@ -47,7 +47,7 @@ After an interruption, run the command again with the --to-rev that it printed.
  * all.
  */
 const SHOWN_KEYS_MAX = 10;
-const JSON_SKIPS_MAX = 1000;
+const JSON_SKIPPED_KEYS_MAX = 1000;
 
 const COUNT_FIELD_BY_ACTION = {
   create: "created",
@@ -57,7 +57,7 @@ const COUNT_FIELD_BY_ACTION = {
 } as const satisfies Record<RevertAction, keyof RevertSummary>;
 const ACTIONS = Object.keys(COUNT_FIELD_BY_ACTION) as RevertAction[];
 
-const REASONS: Readonly<Record<SkipReason, string>> = {
+const SKIP_REASON_TEXTS: Readonly<Record<SkipReason, string>> = {
   lock: "a lock or an election",
   leased: "it now has a lease that it did not have then",
   leaseEnded: "its lease has ended",
@@ -79,7 +79,7 @@ class RevertRun {
   readonly #abort = new AbortController();
   /** Null until the preview is confirmed. */
   #confirmedPreview: RevertPreview | null = null;
-  #skips: readonly RevertStep[] = [];
+  #skippedSteps: readonly RevertStep[] = [];
   #writtenCount = 0;
 
   constructor(context: CommandContext, keyText: string, flags: RevertFlags) {
@@ -93,7 +93,7 @@ class RevertRun {
     const { printer } = this.#context;
     const result = await this.#revert();
     if (this.#flags.dryRun) return 0;
-    printResult(printer, result, this.#skips);
+    printResult(printer, result, this.#skippedSteps);
     if (countWrites(result) > 0 && !this.#context.options.quiet) await this.#printUndoHint(result);
     if (result.failed === 0) return 0;
     const retryCommand = printer.hints.rewrite(this.#revertCommand(result.toRevision));
@@ -113,15 +113,16 @@ class RevertRun {
 
   async #revert(): Promise<RevertResult> {
     const { prefix, toRev, to, dryRun } = this.#flags;
-    const point = to === undefined ? { toRevision: toRev ?? this.#throwMissingTarget() } : { to };
+    const pointInTime =
+      to === undefined ? { toRevision: toRev ?? this.#throwMissingTarget() } : { to };
     this.#progress.show(() => "comparing the keys with their earlier state");
     try {
       return await sendRequest(this.#context, { isWrite: !dryRun }, (client) =>
         client
           .revert(prefix ? { prefix: this.#key } : this.#key, {
-            ...point,
+            ...pointInTime,
             signal: this.#abort.signal,
-            confirm: (preview) => this.#confirm(preview),
+            confirm: (preview) => this.#showPreviewAndConfirm(preview),
             onProgress: (done) => (this.#writtenCount = countWrites(done)),
           })
           .catch((error: unknown) => {
@@ -136,29 +137,29 @@ class RevertRun {
     }
   }
 
-  async #confirm(preview: RevertPreview): Promise<boolean> {
+  async #showPreviewAndConfirm(preview: RevertPreview): Promise<boolean> {
     const { printer, interrupts } = this.#context;
     const { to, prefix, dryRun, yes } = this.#flags;
     const time = to === undefined ? "" : ` (the state at ${formatTime(to)})`;
-    const goal = `revision ${preview.toRevision}${time}`;
+    const targetText = `revision ${preview.toRevision}${time}`;
     this.#progress.end();
-    printer.line(`from revision ${preview.previewRevision} back to ${goal}:`);
+    printer.line(`from revision ${preview.previewRevision} back to ${targetText}:`);
     if (dryRun) await printDryRun(printer, preview);
     else printPreview(printer, preview);
-    this.#skips = reportSkips(printer, preview);
-    const total = countWrites(preview);
-    if (!prefix && total + preview.skipped === 0) {
+    this.#skippedSteps = collectSkipsAndPrintLeaseHint(printer, preview);
+    const plannedWriteCount = countWrites(preview);
+    if (!prefix && plannedWriteCount + preview.skipped === 0) {
       printer.note("this key does not differ; for all keys that begin with it, add --prefix");
     }
     if (dryRun) return false;
-    const question = `This will ${describeCounts(preview, "planned")}. Revert to ${goal}?`;
-    await confirm(this.#context, question, yes || total === 0);
+    const question = `This will ${describeCounts(preview, "planned")}. Revert to ${targetText}?`;
+    await confirm(this.#context, question, yes || plannedWriteCount === 0);
     // Handle Ctrl-C from here on, to report how many keys were reverted. Nothing was written before
     // this point.
-    const interrupt = interrupts.claim();
+    const interrupt = interrupts.enableGracefulStop();
     interrupt.addEventListener("abort", () => this.#abort.abort(interrupt.reason));
     this.#confirmedPreview = preview;
-    this.#progress.show(() => `reverting: ${this.#writtenCount} of ${total} keys`);
+    this.#progress.show(() => `reverting: ${this.#writtenCount} of ${plannedWriteCount} keys`);
     return true;
   }
 
@@ -175,7 +176,10 @@ class RevertRun {
     if (cause.code === "invalid" && this.#flags.to !== undefined) {
       return withNextStep(error, {
         why: "nothing was changed",
-        try: [this.#command("history", ""), this.#command("revert", "--to-rev REVISION ")],
+        try: [
+          this.#formatCommand("history", ""),
+          this.#formatCommand("revert", "--to-rev REVISION "),
+        ],
       });
     }
     if (cause.code !== "compacted") return error;
@@ -194,22 +198,22 @@ class RevertRun {
    * may have changed in the meantime.
    */
   #revertCommand(revision: number): string {
-    return this.#command("revert", `--to-rev ${revision} `);
+    return this.#formatCommand("revert", `--to-rev ${revision} `);
   }
 
   /**
    * Formats a command for the same key. The key comes last, because one that starts with a dash
    * must follow `--`.
    */
-  #command(name: string, flags: string): string {
+  #formatCommand(name: string, flags: string): string {
     return `quorate ${name} ${flags}${this.#flags.prefix ? "--prefix " : ""}${formatKeyArguments(this.#key)}`;
   }
 
   #throwMissingTarget(): never {
     throw new CommandError("usage", "name the state to go back to, with --to-rev or --to", {
       try: [
-        `${this.#command("history", "")}   (lists revisions and times)`,
-        this.#command("revert", '--to "10m ago" '),
+        `${this.#formatCommand("history", "")}   (lists revisions and times)`,
+        this.#formatCommand("revert", '--to "10m ago" '),
       ],
     });
   }
@@ -274,17 +278,17 @@ async function printDryRun(printer: Printer, preview: RevertPreview): Promise<vo
  * Returns the first skipped keys, for the JSON result. If a key is skipped because of its lease,
  * prints how to revert it by hand.
  */
-function reportSkips(printer: Printer, preview: RevertPreview): RevertStep[] {
+function collectSkipsAndPrintLeaseHint(printer: Printer, preview: RevertPreview): RevertStep[] {
   const skips: RevertStep[] = [];
-  let hasLeased = false;
+  let hasKeyWithNewLease = false;
   for (const step of preview.steps("skip")) {
-    if (skips.length < JSON_SKIPS_MAX) skips.push(step);
-    hasLeased ||= step.reason === "leased";
+    if (skips.length < JSON_SKIPPED_KEYS_MAX) skips.push(step);
+    hasKeyWithNewLease ||= step.reason === "leased";
   }
-  if (hasLeased) {
-    const byHand = `quorate get KEY --rev ${preview.toRevision}`;
+  if (hasKeyWithNewLease) {
+    const readOldValueCommand = `quorate get KEY --rev ${preview.toRevision}`;
     printer.note(
-      `a key with a new lease is skipped, because it may be a lock. To put or delete one by hand, read its old value: ${printer.hints.rewrite(byHand)}`,
+      `a key with a new lease is skipped, because it may be a lock. To put or delete one by hand, read its old value: ${printer.hints.rewrite(readOldValueCommand)}`,
     );
   }
   return skips;
@@ -313,9 +317,9 @@ function printFirstSteps(printer: Printer, steps: Iterable<RevertStep>, count: n
 }
 
 function stepLine({ action, key, reason, lease }: RevertStep): string {
-  const leased = lease === null ? "" : `   (with its lease ${lease})`;
-  const why = reason === null ? leased : `   (${REASONS[reason]})`;
-  return `${action.padEnd(7)}${visibleText(textOfBytes(key))}${why}`;
+  const leaseSuffix = lease === null ? "" : `   (with its lease ${lease})`;
+  const suffix = reason === null ? leaseSuffix : `   (${SKIP_REASON_TEXTS[reason]})`;
+  return `${action.padEnd(7)}${visibleText(textOfBytes(key))}${suffix}`;
 }
 
 function stepFields({ action, key, reason, lease }: RevertStep): JsonValue {

@@ -8,7 +8,7 @@ import { openInput } from "../../input/input-file.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
 import { RecordPrinter } from "../../keys/record-printer.ts";
-import { type LineStep, readTransaction } from "../../keys/transaction-text.ts";
+import { type ParsedTxnStep, readTransaction } from "../../keys/transaction-text.ts";
 import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
@@ -38,7 +38,7 @@ interface TxnFlags {
 
 /** An executed request and its result. */
 interface ExecutedStep {
-  readonly step: LineStep;
+  readonly step: ParsedTxnStep;
   readonly answer: PutAnswer | ListAnswer | DeleteAnswer;
 }
 
@@ -79,32 +79,35 @@ async function printAnswers(
   succeeded: boolean,
   executed: readonly ExecutedStep[],
 ): Promise<void> {
-  const text = new RecordPrinter(printer);
-  await text.line(succeeded ? "SUCCESS" : "FAILURE");
-  for (const one of executed) {
-    await text.line("");
-    await printAnswer(text, one);
+  const recordPrinter = new RecordPrinter(printer);
+  await recordPrinter.line(succeeded ? "SUCCESS" : "FAILURE");
+  for (const executedStep of executed) {
+    await recordPrinter.line("");
+    await printAnswer(recordPrinter, executedStep);
   }
-  await text.end();
+  await recordPrinter.end();
 }
 
-async function printAnswer(text: RecordPrinter, { step, answer }: ExecutedStep): Promise<void> {
+async function printAnswer(
+  recordPrinter: RecordPrinter,
+  { step, answer }: ExecutedStep,
+): Promise<void> {
   switch (answer.kind) {
     case "put":
-      await text.line("OK");
-      await text.records(answer.prevKv === null ? [] : [answer.prevKv]);
+      await recordPrinter.line("OK");
+      await recordPrinter.records(answer.prevKv === null ? [] : [answer.prevKv]);
       break;
     case "deleteRange":
-      await text.line(String(answer.deleted));
-      await text.records(answer.prevKvs);
+      await recordPrinter.line(String(answer.deleted));
+      await recordPrinter.records(answer.prevKvs);
       break;
     case "range":
-      if (hasRangeFlag(step, "countOnly")) await text.line(String(answer.count));
-      await text.records(answer.kvs);
+      if (hasRangeFlag(step, "countOnly")) await recordPrinter.line(String(answer.count));
+      await recordPrinter.records(answer.kvs);
   }
 }
 
-function hasRangeFlag({ operation }: LineStep, flag: "countOnly" | "keysOnly"): boolean {
+function hasRangeFlag({ operation }: ParsedTxnStep, flag: "countOnly" | "keysOnly"): boolean {
   return operation.kind === "range" && operation[flag];
 }
 

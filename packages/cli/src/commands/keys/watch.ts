@@ -5,7 +5,7 @@ import type { KeyEvent, QuorateClient } from "@quorate/client/lib";
 import { ChildCommand } from "../../process/child-command.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { denialNotice } from "../../keys/denial-notice.ts";
+import { createAccessDeniedReporter } from "../../keys/denial-notice.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { quoteGoString } from "../../input/go-string.ts";
@@ -38,7 +38,7 @@ interface WatchFlags extends RangeFlags {
 }
 
 /** Size limit for one environment variable of the command. Linux allows 128 KiB. */
-const VARIABLE_MAX_BYTES: number = 100 * 1024;
+const ENV_VARIABLE_MAX_BYTES: number = 100 * 1024;
 
 async function watch(
   context: CommandContext,
@@ -48,9 +48,9 @@ async function watch(
 ): Promise<void> {
   const { printer } = context;
   await sendRequest(context, { isWrite: false }, async (client) => {
-    const startRevision = await firstRevision(client, keys, rev);
+    const startRevision = await resolveStartRevision(client, keys, rev);
     printer.trace(`watching from revision ${startRevision}`);
-    const options = { startRevision, prevKv, onDisconnect: denialNotice(printer) };
+    const options = { startRevision, prevKv, onDisconnect: createAccessDeniedReporter(printer) };
     for await (const { revision, events } of client.watch(keys, options)) {
       for (const event of events) {
         await print(context, event, { revision, prevKv });
@@ -64,7 +64,7 @@ async function watch(
  * The revision from which to watch. This sends a read even if `rev` is given, so that a mistyped
  * endpoint causes an error. The watch itself would retry forever.
  */
-async function firstRevision(
+async function resolveStartRevision(
   client: QuorateClient,
   keys: KeySelection["keys"],
   rev: number,
@@ -85,19 +85,19 @@ async function print(
     await printer.printJsonLine("WatchEvent", fields);
     return;
   }
-  const text = new RecordPrinter(printer);
-  await text.line(event.type.toUpperCase());
-  await text.records(event.prevKv === null ? [event.kv] : [event.prevKv, event.kv]);
-  await text.end();
+  const recordPrinter = new RecordPrinter(printer);
+  await recordPrinter.line(event.type.toUpperCase());
+  await recordPrinter.records(event.prevKv === null ? [event.kv] : [event.prevKv, event.kv]);
+  await recordPrinter.end();
 }
 
 async function runForEvent(
   { environment }: CommandContext,
   event: KeyEvent,
   revision: number,
-  words: readonly string[],
+  commandArgs: readonly string[],
 ): Promise<void> {
-  const child = await ChildCommand.start(words, {
+  const child = await ChildCommand.start(commandArgs, {
     environment: { ...environment, ...eventEnvironment(event, revision) },
     input: event.kv.value,
     isDetached: false,
@@ -107,7 +107,7 @@ async function runForEvent(
   // Treat an interrupted child as our own interrupt. Ctrl-C reaches both processes, and Node.js may
   // report the child's exit before it delivers our signal.
   const reason = code === exitCodeOf("interrupted") ? "interrupted" : "failed";
-  throw new CommandError(reason, `${words.join(" ")} exited with code ${code}`, {
+  throw new CommandError(reason, `${commandArgs.join(" ")} exited with code ${code}`, {
     why: [`it was handling a change at revision ${revision}`],
     try: [`repeat this command with --rev ${revision}   (resumes at this change)`],
   });
@@ -120,7 +120,7 @@ function eventEnvironment({ type, kv }: KeyEvent, revision: number): Environment
     ETCD_WATCH_REVISION: String(revision),
     ETCD_WATCH_EVENT_TYPE: `"${type.toUpperCase()}"`,
     ETCD_WATCH_KEY: quoteGoString(kv.key),
-    ...(Buffer.byteLength(value) <= VARIABLE_MAX_BYTES ? { ETCD_WATCH_VALUE: value } : {}),
+    ...(Buffer.byteLength(value) <= ENV_VARIABLE_MAX_BYTES ? { ETCD_WATCH_VALUE: value } : {}),
     ...(isText ? { QUORATE_WATCH_KEY: Buffer.from(kv.key).toString("utf8") } : {}),
   };
 }
@@ -139,15 +139,15 @@ export function addWatchCommand({ program, args, runAction }: CommandLine): void
     )
     .option("--prev-kv", "also print the previous key and value", false)
     .addHelpText("after", EXAMPLES)
-    .action((key: string, _end: string | undefined, _words: string[], flags: WatchFlags) => {
+    .action((key: string, _end: string | undefined, _commandArgs: string[], flags: WatchFlags) => {
       // range_end is optional, so only the -- shows where the command begins.
-      const words = command.args.slice(0, command.args.length - countAfterDashes(args));
-      const keySpec = parseKeySelection(key, words[1], flags);
-      if (words.length > 2) {
+      const rangeArgs = command.args.slice(0, command.args.length - countAfterDashes(args));
+      const keySpec = parseKeySelection(key, rangeArgs[1], flags);
+      if (rangeArgs.length > 2) {
         throw new CommandError("usage", "too many arguments: put -- before the command to run");
       }
       return runAction((context) =>
-        watch(context, keySpec, flags, command.args.slice(words.length)),
+        watch(context, keySpec, flags, command.args.slice(rangeArgs.length)),
       );
     });
 }

@@ -6,13 +6,13 @@ import type { CommandContext } from "../../input/context.ts";
 import { adoptUnrecorded } from "../../local-cluster/adoption.ts";
 import { deleteSetAside, findSetAside } from "../../local-cluster/set-aside.ts";
 import {
-  deleteDescription,
+  deleteClusterFile,
   isDamagedAndEmpty,
 } from "../../local-cluster/folders/delete-cluster.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { isDataEmpty } from "../../local-cluster/folders/node-data.ts";
-import { findClusterFolder } from "../../target/resolve-target.ts";
-import { graceOption, lock, printKept } from "../../target/local-nodes.ts";
+import { findLocalClusterOrCopy } from "../../target/resolve-target.ts";
+import { graceOption, acquireClusterLock, printKeptPaths } from "../../target/local-nodes.ts";
 
 const EXAMPLES = `
 Examples:
@@ -47,7 +47,7 @@ async function adoptUntrackedProcesses(cluster: LocalCluster): Promise<void> {
 }
 
 /** Stops all nodes concurrently: SIGTERM, then SIGKILL after `graceMs`. */
-export async function stopAll(
+export async function stopAllNodes(
   cluster: LocalCluster,
   graceMs: number | null,
   reason: string,
@@ -82,9 +82,9 @@ async function purgeClusterFile(
     `Delete the description of cluster "${name}"? It has no data here.`,
     options.yes,
   );
-  const clusterLock = await lock(context, name, null);
+  const clusterLock = await acquireClusterLock(context, name, null);
   try {
-    deleteDescription(join(context.stateRoot, name));
+    deleteClusterFile(join(context.stateRoot, name));
   } finally {
     clusterLock.release();
   }
@@ -119,7 +119,7 @@ function printPurged(
       `Deleted the copy "${name}". ${location.original ?? "The original"} is unchanged.`,
     );
   }
-  printKept(context, kept);
+  printKeptPaths(context, kept);
 }
 
 /**
@@ -127,17 +127,17 @@ function printPurged(
  * paths that remain.
  */
 function purge(cluster: LocalCluster): string[] {
-  const old = findSetAside(cluster.stateRoot, cluster.name);
-  return [...(old === null ? [] : deleteSetAside(old)), ...cluster.delete()];
+  const preRestoreData = findSetAside(cluster.stateRoot, cluster.name);
+  return [...(preRestoreData === null ? [] : deleteSetAside(preRestoreData)), ...cluster.delete()];
 }
 
-async function stop(
+async function stopAndPurgeIfAsked(
   context: CommandContext,
   cluster: LocalCluster,
   options: DownOptions,
 ): Promise<void> {
   const { printer } = context;
-  const stopped = await stopAll(cluster, options.grace, "quorate down");
+  const stopped = await stopAllNodes(cluster, options.grace, "quorate down");
   printer.line(describeStopped(stopped));
   const kept = options.purge ? purge(cluster) : [];
   if (options.purge) printPurged(context, cluster, kept);
@@ -160,7 +160,7 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
     await purgeClusterFile(context, clusterName, options);
     return;
   }
-  const cluster = findClusterFolder(context);
+  const cluster = findLocalClusterOrCopy(context);
   if (cluster === null) {
     printer.line("There is no local cluster: nothing to stop.");
     printer.document("DownResult", { name: null, stopped: [], purged: false, kept: [] });
@@ -168,9 +168,9 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
   }
   if (options.purge) cluster.throwIfSymlink();
   if (options.purge) await confirmPurge(context, cluster, options);
-  using _lock = await lock(context, cluster.name, null);
+  using _lock = await acquireClusterLock(context, cluster.name, null);
   cluster.reload();
-  await stop(context, cluster, options);
+  await stopAndPurgeIfAsked(context, cluster, options);
 }
 
 export function addDownCommand({ program, runAction }: CommandLine): void {

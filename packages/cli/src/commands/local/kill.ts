@@ -40,7 +40,7 @@ interface KillOptions {
 interface KilledNode {
   readonly id: NodeId;
   readonly nodeProcess: ProcessIdentity;
-  readonly before: NodeReport | null;
+  readonly stateBeforeKill: NodeReport | null;
 }
 
 interface KillContext {
@@ -50,20 +50,27 @@ interface KillContext {
   readonly signal: NodeJS.Signals;
 }
 
-function signalArgument(text: string): NodeJS.Signals {
+function parseSignalArgument(text: string): NodeJS.Signals {
   const name = `SIG${text.toUpperCase().replace(/^SIG/u, "")}`;
   if (Object.hasOwn(constants.signals, name)) return name as NodeJS.Signals;
   throw new CommandError("usage", `"${text}" is not a signal`, { try: ["-s KILL", "-s TERM"] });
 }
 
-function describeKilled({ id, nodeProcess, before }: KilledNode, signal: NodeJS.Signals): string {
-  const role = before?.role === null || before === null ? "" : `${before.role} `;
-  const term = before?.term === null || before === null ? "" : `of term ${before.term}, `;
+function describeKilled(
+  { id, nodeProcess, stateBeforeKill }: KilledNode,
+  signal: NodeJS.Signals,
+): string {
+  const role =
+    stateBeforeKill?.role === null || stateBeforeKill === null ? "" : `${stateBeforeKill.role} `;
+  const term =
+    stateBeforeKill?.term === null || stateBeforeKill === null
+      ? ""
+      : `of term ${stateBeforeKill.term}, `;
   const verb = signal === "SIGKILL" ? "Killed" : "Signalled";
   return `${verb} ${id} (${role}${term}pid ${nodeProcess.pid}, ${signal}).`;
 }
 
-function notRunning(id: NodeId): CommandError {
+function notRunningError(id: NodeId): CommandError {
   return new CommandError("failed", `${id} is not running: nothing was signalled`, {
     try: [`quorate start ${id}`, "quorate ps"],
   });
@@ -71,35 +78,35 @@ function notRunning(id: NodeId): CommandError {
 
 /** Signals all of the nodes, or none if one of them is not running. */
 function signalNodes(
-  kill: KillContext,
+  killContext: KillContext,
   ids: readonly NodeId[],
   before: ClusterReport,
 ): KilledNode[] {
-  const down = ids.find((id) => kill.cluster.node(id).state === "down");
-  if (down !== undefined) throw notRunning(down);
+  const down = ids.find((id) => killContext.cluster.node(id).state === "down");
+  if (down !== undefined) throw notRunningError(down);
   return ids.map((id) => {
-    const nodeProcess = kill.cluster.signal(id, kill.signal);
-    if (nodeProcess === null) throw notRunning(id);
+    const nodeProcess = killContext.cluster.signal(id, killContext.signal);
+    if (nodeProcess === null) throw notRunningError(id);
     return {
       id,
       nodeProcess,
-      before: before.nodes.find((node) => node.id === id) ?? null,
+      stateBeforeKill: before.nodes.find((node) => node.id === id) ?? null,
     };
   });
 }
 
-async function recordExits(kill: KillContext, killed: readonly KilledNode[]): Promise<void> {
-  if (kill.signal !== "SIGKILL") return;
+async function recordExits(killContext: KillContext, killed: readonly KilledNode[]): Promise<void> {
+  if (killContext.signal !== "SIGKILL") return;
   await Promise.all(
     killed.map(async ({ id, nodeProcess }) => {
-      await kill.cluster.waitForExit(nodeProcess, kill.context.options.timeoutMs);
-      kill.cluster.recordExit(id, nodeProcess, "SIGKILL by quorate kill");
+      await killContext.cluster.waitForExit(nodeProcess, killContext.context.options.timeoutMs);
+      killContext.cluster.recordExit(id, nodeProcess, "SIGKILL by quorate kill");
     }),
   );
 }
 
 /** The leader after the kill: a new one, or the old one if it was not killed. */
-function findSuccessor(
+function findLeaderAfterKill(
   report: ClusterReport,
   killed: readonly NodeId[],
   oldTerm: Term | null,
@@ -117,19 +124,21 @@ interface Failover {
 }
 
 async function awaitFailover(
-  kill: KillContext,
+  killContext: KillContext,
   killed: readonly KilledNode[],
   signalledAt: number,
 ): Promise<Failover> {
-  const { timeoutMs } = kill.context.options;
+  const { timeoutMs } = killContext.context.options;
   const ids = killed.map(({ id }) => id);
-  const oldLeader = killed.find(({ before }) => before?.role === "leader")?.before ?? null;
-  const nodes = kill.cluster.nodes();
+  const oldLeader =
+    killed.find(({ stateBeforeKill }) => stateBeforeKill?.role === "leader")?.stateBeforeKill ??
+    null;
+  const nodes = killContext.cluster.nodes();
   const runningCount = nodes.filter((node) => node.state === "running").length;
-  if (runningCount <= nodes.length / 2) throw noQuorum(kill.monitor.report());
-  const found = await kill.monitor.until(
+  if (runningCount <= nodes.length / 2) throw noQuorumError(killContext.monitor.report());
+  const found = await killContext.monitor.until(
     (report) => {
-      const leader = findSuccessor(report, ids, oldLeader?.term ?? null);
+      const leader = findLeaderAfterKill(report, ids, oldLeader?.term ?? null);
       const tookMs = performance.now() - signalledAt;
       return leader === null ? null : { leader, report, tookMs, isNewLeader: oldLeader !== null };
     },
@@ -138,12 +147,12 @@ async function awaitFailover(
   );
   if (found !== null) return found;
   throw new CommandError("checkFailed", `no new leader after ${formatDuration(timeoutMs)}`, {
-    why: [describeFaultTolerance(kill.monitor.report())],
+    why: [describeFaultTolerance(killContext.monitor.report())],
     try: ["quorate status", "quorate start"],
   });
 }
 
-function noQuorum(report: ClusterReport): CommandError {
+function noQuorumError(report: ClusterReport): CommandError {
   const missing = describeMissing(report.nodes);
   return new CommandError(
     "checkFailed",
@@ -155,8 +164,8 @@ function noQuorum(report: ClusterReport): CommandError {
   );
 }
 
-function printFailover(kill: KillContext, failover: Failover, ids: readonly NodeId[]): void {
-  const { printer } = kill.context;
+function printFailover(killContext: KillContext, failover: Failover, ids: readonly NodeId[]): void {
+  const { printer } = killContext.context;
   const { leader, report, tookMs, isNewLeader } = failover;
   const leaderText = isNewLeader
     ? `${leader.id} leads term ${leader.term ?? "-"} after ${formatDuration(tookMs)}`
@@ -167,18 +176,18 @@ function printFailover(kill: KillContext, failover: Failover, ids: readonly Node
   );
 }
 
-function killFields(
+function killResultJson(
   killed: readonly KilledNode[],
   signal: NodeJS.Signals,
   failover: Failover | null,
 ): Record<string, JsonValue> {
   return {
     signal,
-    killed: killed.map(({ id, nodeProcess, before }) => ({
+    killed: killed.map(({ id, nodeProcess, stateBeforeKill }) => ({
       id,
       pid: nodeProcess.pid,
-      role: before?.role ?? null,
-      term: jsonCount(before?.term ?? null),
+      role: stateBeforeKill?.role ?? null,
+      term: jsonCount(stateBeforeKill?.term ?? null),
     })),
     leader: failover?.leader.id ?? null,
     term: jsonCount(failover?.leader.term ?? null),
@@ -202,11 +211,11 @@ async function waitForRoles(monitor: ClusterMonitor): Promise<void> {
 }
 
 async function signalAndReport(
-  kill: KillContext,
+  killContext: KillContext,
   selectors: readonly string[],
   wait: boolean,
 ): Promise<void> {
-  const { context, cluster, monitor, signal } = kill;
+  const { context, cluster, monitor, signal } = killContext;
   const ids = await resolveNodes(context, {
     cluster,
     selectors,
@@ -219,12 +228,12 @@ async function signalAndReport(
   await waitForRoles(monitor);
   const before = monitor.report();
   const signalledAt = performance.now();
-  const killed = signalNodes(kill, ids, before);
+  const killed = signalNodes(killContext, ids, before);
   for (const one of killed) context.printer.line(describeKilled(one, signal));
-  await recordExits(kill, killed);
-  const failover = wait ? await awaitFailover(kill, killed, signalledAt) : null;
-  if (failover !== null) printFailover(kill, failover, ids);
-  context.printer.document("KillResult", killFields(killed, signal, failover));
+  await recordExits(killContext, killed);
+  const failover = wait ? await awaitFailover(killContext, killed, signalledAt) : null;
+  if (failover !== null) printFailover(killContext, failover, ids);
+  context.printer.document("KillResult", killResultJson(killed, signal, failover));
 }
 
 async function killNodes(
@@ -235,8 +244,8 @@ async function killNodes(
   requireSelectors(selectors, "kill");
   const cluster = requireLocalCluster(context);
   await using monitor = new ClusterMonitor(targetOf(cluster));
-  const kill: KillContext = { context, cluster, monitor, signal: options.signal };
-  await signalAndReport(kill, selectors, options.wait);
+  const killContext: KillContext = { context, cluster, monitor, signal: options.signal };
+  await signalAndReport(killContext, selectors, options.wait);
 }
 
 export function addKillCommand({ program, runAction }: CommandLine): void {
@@ -247,7 +256,12 @@ export function addKillCommand({ program, runAction }: CommandLine): void {
       "Kills node processes at once, as in a crash: they flush nothing and notify no peer.",
     )
     .argument("[nodes...]", SELECTOR_HELP)
-    .option("-s, --signal <name>", "signal to send", signalArgument, "SIGKILL" as NodeJS.Signals)
+    .option(
+      "-s, --signal <name>",
+      "signal to send",
+      parseSignalArgument,
+      "SIGKILL" as NodeJS.Signals,
+    )
     .option("--wait", "wait up to --timeout for a new leader, and report the failover time", false)
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: KillOptions) =>

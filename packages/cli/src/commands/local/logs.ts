@@ -35,23 +35,23 @@ function printLine(context: CommandContext, line: string, prefix: string, isRaw:
   context.printer.bytes(`${prefix}${isRaw ? line : formatLogLine(line)}\n`);
 }
 
-function prefixOf(context: CommandContext, log: NodeLog, logs: readonly NodeLog[]): string {
+function nodeIdPrefix(context: CommandContext, log: NodeLog, logs: readonly NodeLog[]): string {
   return logs.length === 1 ? "" : `${context.printer.paint("strong", log.id)} `;
 }
 
 /** Prints new lines until Ctrl-C, which counts as success. */
 function follow(context: CommandContext, logs: readonly NodeLog[], isRaw: boolean): Promise<void> {
-  const signal = context.interrupts.claim();
+  const signal = context.interrupts.enableGracefulStop();
   const printNew = (log: NodeLog): void => {
-    const prefix = isRaw ? "" : prefixOf(context, log, logs);
+    const prefix = isRaw ? "" : nodeIdPrefix(context, log, logs);
     log.reader.readNew((line) => printLine(context, line, prefix, isRaw));
   };
   return new Promise((resolve) => {
     // Watch the folder, because rotation renames the log and starts a new file.
     const watchers = logs.map((log) => {
       const name = basename(log.path);
-      return watch(dirname(log.path), (_event, changed) => {
-        if (changed === null || changed === name) printNew(log);
+      return watch(dirname(log.path), (_event, changedFile) => {
+        if (changedFile === null || changedFile === name) printNew(log);
       });
     });
     for (const log of logs) printNew(log);
@@ -73,20 +73,20 @@ async function printLogs(
   options: LogsOptions,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
-  const wanted = selectors.length === 0 ? ["all"] : selectors;
+  const selectorsOrAll = selectors.length === 0 ? ["all"] : selectors;
   const states = ["running", "paused", "down"] as const;
-  const ids = await selectLocalNodes(context, cluster, wanted, states);
+  const ids = await selectLocalNodes(context, cluster, selectorsOrAll, states);
   const isRaw = options.raw || context.printer.format === "json";
-  const shown = ids
+  const existingLogs = ids
     .map((id) => openLog(cluster, id))
     .filter((log) => realPathOf(log.path) !== null);
-  for (const log of shown) {
-    const prefix = isRaw ? "" : prefixOf(context, log, shown);
+  for (const log of existingLogs) {
+    const prefix = isRaw ? "" : nodeIdPrefix(context, log, existingLogs);
     for (const line of log.reader.readLastLines(options.lines)) {
       printLine(context, line, prefix, isRaw);
     }
   }
-  if (options.follow) await follow(context, shown, isRaw);
+  if (options.follow) await follow(context, existingLogs, isRaw);
 }
 
 export function addLogsCommand({ program, runAction }: CommandLine): void {

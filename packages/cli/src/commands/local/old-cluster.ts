@@ -21,8 +21,8 @@ import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
 import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
 import { sidePortsOf, mergePorts } from "../../local-cluster/side-ports.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
-import { stopAll } from "./down.ts";
-import { printKept } from "../../target/local-nodes.ts";
+import { stopAllNodes } from "./down.ts";
+import { printKeptPaths } from "../../target/local-nodes.ts";
 
 /** Asks before an existing cluster is replaced. */
 export async function confirmRemoval(
@@ -41,7 +41,7 @@ export async function confirmRemoval(
  * cluster, checks that the new one can be created, and throws if not. Returns the settings for the
  * new cluster.
  */
-export async function removeOld(
+export async function deleteOrSetAsideOld(
   context: CommandContext,
   name: string,
   requested: RequestedSettings,
@@ -60,7 +60,7 @@ export async function removeOld(
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
   const needsFullAppCheck = safeAppCheckDepth(old.nodes()) !== "run";
-  await stopAll(old, null, "quorate up --fresh");
+  await stopAllNodes(old, null, "quorate up --fresh");
   if (needsFullAppCheck) {
     const restartHint = "quorate up   (starts the old cluster again, once its module loads)";
     await checkApp(
@@ -95,7 +95,7 @@ export async function removeOld(
  * - Otherwise the new cluster is deleted, and the old one is put back.
  * Returns whether the old cluster was put back. The caller must hold the cluster's lock.
  */
-export async function deleteOrPutBackOld(
+export async function deleteOrPutBackOldCluster(
   context: CommandContext,
   clusterName: string,
 ): Promise<boolean> {
@@ -111,7 +111,7 @@ export async function deleteOrPutBackOld(
   // Compare the cluster IDs, because `current` may be the old cluster itself. That happens if
   // moving it aside was interrupted, and some of its nodes' logs are still in place.
   if (current !== null && current.file.clusterId !== old.file.clusterId) {
-    if (countInitializedNodes(current.file) === 0) await stopAll(current, null, "quorate up");
+    if (countInitializedNodes(current.file) === 0) await stopAllNodes(current, null, "quorate up");
     // Check again: a node may have initialized the new cluster while it was being stopped.
     if (countInitializedNodes(current.file) > 0) return false;
     current.delete();
@@ -129,10 +129,10 @@ export async function handleFailedRestore(
   const old = findSetAside(context.stateRoot, name);
   if (old === null || isSuperseded(old)) return error;
   try {
-    if (!(await deleteOrPutBackOld(context, name))) {
-      const finish = `quorate up --name ${name}`;
+    if (!(await deleteOrPutBackOldCluster(context, name))) {
+      const finishCommand = `quorate up --name ${name}`;
       context.printer.note(
-        `The restored cluster may have accepted writes, so both are kept. To finish the restore: ${finish}`,
+        `The restored cluster may have accepted writes, so both are kept. To finish the restore: ${finishCommand}`,
       );
       return error;
     }
@@ -149,28 +149,28 @@ export async function handleFailedRestore(
   }
   // Do not suggest `quorate logs`: the logs were deleted with the failed cluster.
   const remedies = error.remedies.filter((remedy) => !remedy.startsWith("quorate logs"));
-  const parts = {
+  const errorDetails = {
     why: [...error.why.slice(0, 2), why],
     try: [restartHint, ...remedies],
     cause: error,
   };
-  return new CommandError(error.code, error.message, parts);
+  return new CommandError(error.code, error.message, errorDetails);
 }
 
-function printDeleted(context: CommandContext, name: string, kept: readonly string[]): void {
+function printDeleted(context: CommandContext, name: string, keptPaths: readonly string[]): void {
   context.printer.line(`Deleted the data of the old cluster "${name}".`);
-  printKept(context, kept);
+  printKeptPaths(context, keptPaths);
 }
 
 /** Fills in unspecified ports and settings from the old cluster, so that its clients keep working. */
 export function inheritSettings(old: ClusterFile, settings: RequestedSettings): RequestedSettings {
-  const [first] = old.nodes;
-  if (first === undefined) return settings;
+  const [firstNode] = old.nodes;
+  if (firstNode === undefined) return settings;
   // Work out n1's port, even if n1 was removed. Ports are consecutive: if the first node is n3 on
   // port 7003, the base port is 7001.
-  const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
-  const port = Math.max(1, first.port - number + 1);
-  const httpAndEtcdPorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
+  const nodeNumber = Number(/^n(\d{1,2})$/u.exec(firstNode.id)?.[1] ?? 1);
+  const port = Math.max(1, firstNode.port - nodeNumber + 1);
+  const httpAndEtcdPorts = sidePortsOf({ ...old, nodes: [{ ...firstNode, port }] });
   const { maxTxnOps = old.maxTxnOps, slow = old.slow, app = old.app } = settings;
   return {
     ...settings,

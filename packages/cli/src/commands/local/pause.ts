@@ -22,33 +22,33 @@ Examples:
 
 interface PauseAction {
   readonly signal: "SIGSTOP" | "SIGCONT";
-  readonly from: LocalNodeState;
+  readonly requiredState: LocalNodeState;
   readonly pastTense: string;
-  readonly kind: string;
+  readonly documentKind: string;
 }
 
 const PAUSE: PauseAction = {
   signal: "SIGSTOP",
-  from: "running",
+  requiredState: "running",
   pastTense: "Paused",
-  kind: "PauseResult",
+  documentKind: "PauseResult",
 };
 const RESUME: PauseAction = {
   signal: "SIGCONT",
-  from: "paused",
+  requiredState: "paused",
   pastTense: "Resumed",
-  kind: "ResumeResult",
+  documentKind: "ResumeResult",
 };
 
 /** Signals one node. Returns `[id]` if its state changed, and otherwise an empty array. */
-function signalOne(
+function signalNode(
   context: CommandContext,
   cluster: LocalCluster,
   id: string,
   action: PauseAction,
 ): string[] {
   const { state, pid } = cluster.node(id);
-  if (state !== action.from) {
+  if (state !== action.requiredState) {
     const remedy = state === "down" ? [`quorate start ${id}`] : [];
     if (state === "down") throw new CommandError("failed", `${id} is down`, { try: remedy });
     context.printer.line(`${id} is already ${state}.`);
@@ -57,26 +57,26 @@ function signalOne(
   if (cluster.signal(id, action.signal) === null) {
     throw new CommandError("failed", `${id} has just exited`, { try: [`quorate start ${id}`] });
   }
-  const undo = action.signal === "SIGSTOP" ? `   Undo: quorate resume ${id}` : "";
+  const undoHint = action.signal === "SIGSTOP" ? `   Undo: quorate resume ${id}` : "";
   const { printer } = context;
-  const what = `${action.pastTense} ${id} (pid ${pid ?? "-"}, ${action.signal}).`;
-  printer.line(`${what}${printer.hints.rewrite(undo)}`);
+  const message = `${action.pastTense} ${id} (pid ${pid ?? "-"}, ${action.signal}).`;
+  printer.line(`${message}${printer.hints.rewrite(undoHint)}`);
   return [id];
 }
 
-async function changePause(
+async function pauseOrResume(
   context: CommandContext,
   selectors: readonly string[],
   action: PauseAction,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
   const ids =
-    action.from === "paused"
+    action.requiredState === "paused"
       ? selectByLastRole(cluster, selectors, "paused")
-      : await selectLocalNodes(context, cluster, selectors, [action.from]);
-  if (ids.length === 0) context.printer.line(`No node is ${action.from}.`);
-  const changed = ids.flatMap((id) => signalOne(context, cluster, id, action));
-  context.printer.document(action.kind, { nodes: changed });
+      : await selectLocalNodes(context, cluster, selectors, [action.requiredState]);
+  if (ids.length === 0) context.printer.line(`No node is ${action.requiredState}.`);
+  const changed = ids.flatMap((id) => signalNode(context, cluster, id, action));
+  context.printer.document(action.documentKind, { nodes: changed });
 }
 
 export function addPauseCommand({ program, runAction }: CommandLine): void {
@@ -89,7 +89,7 @@ export function addPauseCommand({ program, runAction }: CommandLine): void {
     .action((nodes: string[]) =>
       runAction((context) => {
         requireSelectors(nodes, "pause");
-        return changePause(context, nodes, PAUSE);
+        return pauseOrResume(context, nodes, PAUSE);
       }),
     );
 }
@@ -106,6 +106,6 @@ export function addResumeCommand({ program, runAction }: CommandLine): void {
     )
     .addHelpText("after", RESUME_EXAMPLES)
     .action((nodes: string[]) =>
-      runAction((context) => changePause(context, nodes.length === 0 ? ["all"] : nodes, RESUME)),
+      runAction((context) => pauseOrResume(context, nodes.length === 0 ? ["all"] : nodes, RESUME)),
     );
 }

@@ -2,9 +2,9 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { type AllClusters, openAllClusters } from "../../local-cluster/all-clusters.ts";
 import { etcdctlExport } from "../../local-cluster/etcd-variables.ts";
-import { processFields, processTable } from "../../cluster/reports/nodes-table.ts";
+import { processJson, processTable } from "../../cluster/reports/nodes-table.ts";
 import type { Table } from "../../output/table.ts";
-import { findClusterFolder } from "../../target/resolve-target.ts";
+import { findLocalClusterOrCopy } from "../../target/resolve-target.ts";
 import { remedyLines } from "../../shell/pasted-steps.ts";
 
 const EXAMPLES = `
@@ -19,7 +19,7 @@ interface PsOptions {
 
 function clustersToShow(context: CommandContext, options: PsOptions): AllClusters {
   if (options.all) return openAllClusters(context.stateRoot);
-  const cluster = findClusterFolder(context);
+  const cluster = findLocalClusterOrCopy(context);
   return { clusters: cluster === null ? [] : [cluster], unreadable: [] };
 }
 
@@ -27,7 +27,7 @@ function clustersToShow(context: CommandContext, options: PsOptions): AllCluster
  * Builds the process table. An unreadable cluster gets a row too, because its data is still on
  * disk.
  */
-function tableOf(context: CommandContext, { clusters, unreadable }: AllClusters): Table {
+function buildTable(context: CommandContext, { clusters, unreadable }: AllClusters): Table {
   const { paint } = context.printer;
   const { columns, rows } = processTable(clusters, context.printer, Date.now());
   const unreadableRows = unreadable.map(({ name, folder }) => [
@@ -49,10 +49,12 @@ function ps(context: CommandContext, options: PsOptions): void {
   const hasNoClusters = clusters.length + unreadable.length === 0;
   if (hasNoClusters) {
     printer.note(printer.hints.rewrite("There is no local cluster. Start one: quorate up"));
-  } else printer.table(tableOf(context, found));
+  } else printer.table(buildTable(context, found));
   for (const { name, location, file } of clusters) {
-    const variables = etcdctlExport(file);
-    if (variables !== null && printer.format !== "json") printer.note(`${name}: ${variables}`);
+    const etcdctlExportLine = etcdctlExport(file);
+    if (etcdctlExportLine !== null && printer.format !== "json") {
+      printer.note(`${name}: ${etcdctlExportLine}`);
+    }
     if (location.original !== null) {
       printer.note(`${name}: the same cluster is also in ${location.original}`);
     }
@@ -66,7 +68,7 @@ function ps(context: CommandContext, options: PsOptions): void {
       name: cluster.name,
       clusterId: cluster.file.clusterId,
       directory: cluster.file.directory,
-      nodes: cluster.nodes().map(processFields),
+      nodes: cluster.nodes().map(processJson),
       copyOf: cluster.location.original,
     })),
     unreadable: unreadable.map(({ name, folder, error }) => ({

@@ -10,11 +10,11 @@ import { type LaunchedNode, launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import type { RunFile } from "../../local-cluster/folders/run-file.ts";
 import { describeStartingNodes } from "../../local-cluster/processes/start-progress.ts";
-import { processFields } from "../../cluster/reports/nodes-table.ts";
+import { processJson } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
-  lock,
+  acquireClusterLock,
   reportCatchUp,
   targetOf,
   selectByLastRole,
@@ -36,7 +36,7 @@ interface StartOptions {
   readonly wait: boolean;
 }
 
-function describeNotDown(node: LocalNodeReport): string {
+function describeRunningOrPaused(node: LocalNodeReport): string {
   return node.state === "paused"
     ? `! ${node.id} is paused, not down: quorate resume ${node.id}`
     : `${node.id} is already running (pid ${node.pid ?? "-"}).`;
@@ -56,30 +56,36 @@ function printLaunched(
   launched: readonly LaunchedNode[],
 ): void {
   const { printer } = context;
-  for (const { id, run, adopted } of launched) {
-    const stateText = adopted ? "was already running, untracked," : describeStartState(run);
+  for (const { id, runFile, adopted } of launched) {
+    const stateText = adopted ? "was already running, untracked," : describeStartState(runFile);
     const { address } = cluster.node(id);
-    printer.line(`${printer.paint("good", "✓")} ${id} ${stateText} on ${address} (pid ${run.pid})`);
+    printer.line(
+      `${printer.paint("good", "✓")} ${id} ${stateText} on ${address} (pid ${runFile.pid})`,
+    );
   }
 }
 
 /** Explains why there is nothing to start. */
-function printNotDown(
+function printNothingToStart(
   context: CommandContext,
   cluster: LocalCluster,
   ids: readonly NodeId[],
 ): void {
   const notDown = cluster.nodes().filter((node) => node.state !== "down");
-  const named = notDown.filter((node) => ids.includes(node.id));
-  const paused = notDown.filter((node) => node.state === "paused" && !ids.includes(node.id));
-  for (const node of [...named, ...paused]) {
-    context.printer.line(context.printer.hints.rewrite(describeNotDown(node)));
+  const requestedNodes = notDown.filter((node) => ids.includes(node.id));
+  const otherPausedNodes = notDown.filter(
+    (node) => node.state === "paused" && !ids.includes(node.id),
+  );
+  for (const node of [...requestedNodes, ...otherPausedNodes]) {
+    context.printer.line(context.printer.hints.rewrite(describeRunningOrPaused(node)));
   }
   const startProgress = describeStartingNodes(cluster.nodes());
   if (startProgress !== "") {
     context.printer.line(context.printer.hints.rewrite(`${startProgress}   (quorate status)`));
   }
-  if (named.length + paused.length === 0) context.printer.line("No node is down.");
+  if (requestedNodes.length + otherPausedNodes.length === 0) {
+    context.printer.line("No node is down.");
+  }
 }
 
 async function waitForCatchUp(
@@ -110,7 +116,7 @@ export async function startNodes(
   options: StartOptions & { readonly clusterLock: ClusterLock },
 ): Promise<void> {
   const { printer } = context;
-  const signal = context.interrupts.claim();
+  const signal = context.interrupts.enableGracefulStop();
   const down = ids.filter((id) => cluster.node(id).state === "down");
   const launched = await withStartProgress(context, cluster, () =>
     launchNodes(cluster, down, {
@@ -126,7 +132,7 @@ export async function startNodes(
   if (report !== null) printer.line(`${describeFaultTolerance(report)}.`);
   printer.document("StartResult", {
     started: launched.map(({ id }) => id),
-    processes: cluster.nodes().map(processFields),
+    processes: cluster.nodes().map(processJson),
     status: report === null ? null : reportFields(report),
   });
 }
@@ -137,10 +143,10 @@ async function start(
   options: StartOptions,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
-  using clusterLock = await lock(context, cluster.name, null);
+  using clusterLock = await acquireClusterLock(context, cluster.name, null);
   const ids = selectByLastRole(cluster, selectors.length === 0 ? ["all"] : selectors, "down");
   const isNothingToDo = ids.every((id) => cluster.node(id).state !== "down");
-  if (isNothingToDo) printNotDown(context, cluster, ids);
+  if (isNothingToDo) printNothingToStart(context, cluster, ids);
   await startNodes(context, cluster, ids, { ...options, clusterLock });
 }
 

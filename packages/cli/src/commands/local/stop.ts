@@ -9,7 +9,7 @@ import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   graceOption,
-  lock,
+  acquireClusterLock,
   requireSelectors,
   resolveNodes,
   SELECTOR_HELP,
@@ -78,7 +78,7 @@ async function stop(
 ): Promise<void> {
   requireSelectors(selectors, "stop");
   const cluster = requireLocalCluster(context);
-  using _lock = await lock(context, cluster.name, null);
+  using _lock = await acquireClusterLock(context, cluster.name, null);
   const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
   const stopped = await stopNodes(context, cluster, ids, options.grace);
   context.printer.document("StopResult", { stopped });
@@ -91,7 +91,7 @@ async function restart(
 ): Promise<void> {
   requireSelectors(selectors, "restart");
   const cluster = requireLocalCluster(context);
-  using clusterLock = await lock(context, cluster.name, null);
+  using clusterLock = await acquireClusterLock(context, cluster.name, null);
   const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
   await checkApp(cluster.file.app, safeAppCheckDepth(cluster.nodes()));
   await stopNodes(context, cluster, ids, options.grace);

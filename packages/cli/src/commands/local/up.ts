@@ -14,18 +14,22 @@ import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
 import { createCluster, openForUp, type RequestedSettings } from "../../local-cluster/create.ts";
 import { etcdctlExport, etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
-import { launchNodes, rollBack, withRunningNodes } from "../../local-cluster/launch.ts";
+import {
+  launchNodes,
+  killLaunchedNodes,
+  addRunningNodesToError,
+} from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/folders/local-key.ts";
 import { countInitializedNodes } from "../../local-cluster/folders/node-data.ts";
 import { findFailures, readLogTail } from "../../local-cluster/folders/node-log.ts";
 import { findSetAside } from "../../local-cluster/set-aside.ts";
-import { httpAddressesOf, updateHttpAndEtcdPorts } from "../../local-cluster/side-ports.ts";
-import { withHome } from "../../input/input-file.ts";
+import { httpAddressesOf, updateSidePorts } from "../../local-cluster/side-ports.ts";
+import { expandTilde } from "../../input/input-file.ts";
 import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
 import { describeStartingNodes } from "../../local-cluster/processes/start-progress.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
-import { processFields, startedTable } from "../../cluster/reports/nodes-table.ts";
+import { processJson, startedNodesTable } from "../../cluster/reports/nodes-table.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { addPointInTimeOptions, type PointInTimeFlags } from "../../input/point-in-time.ts";
 import { type BackupArgument, openBackupArgument } from "../../restore/backup-argument.ts";
@@ -38,15 +42,15 @@ import {
 } from "../../restore/local-restore.ts";
 import {
   CLUSTER_NAME_DEFAULT,
-  connectAsOwner,
+  useLocalAdminCredentials,
   addClusterNameToHints,
 } from "../../target/resolve-target.ts";
-import { lock, targetOf } from "../../target/local-nodes.ts";
+import { acquireClusterLock, targetOf } from "../../target/local-nodes.ts";
 import {
   handleFailedRestore,
   confirmRemoval,
-  removeOld,
-  deleteOrPutBackOld,
+  deleteOrSetAsideOld,
+  deleteOrPutBackOldCluster,
 } from "./old-cluster.ts";
 import { withStartProgress } from "./while-starting.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
@@ -113,7 +117,7 @@ interface Startup {
  * Checks the state machine module that the nodes will run: the one from `--app`, or else the one
  * saved with the existing cluster.
  */
-async function checkModule(
+async function checkAppModule(
   { app: requestedApp }: RequestedSettings,
   existing: LocalCluster | null,
   { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
@@ -149,14 +153,17 @@ async function openOrCreate(
   { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<{ cluster: LocalCluster; isNew: boolean }> {
   if (isFresh) {
-    await checkModule(requested, LocalCluster.open(context.stateRoot, name), { isFresh, backup });
+    await checkAppModule(requested, LocalCluster.open(context.stateRoot, name), {
+      isFresh,
+      backup,
+    });
   }
-  const settings = isFresh ? await removeOld(context, name, requested) : requested;
+  const settings = isFresh ? await deleteOrSetAsideOld(context, name, requested) : requested;
   const existing = openForUp(context.stateRoot, name, settings);
-  if (!isFresh) await checkModule(settings, existing, { isFresh, backup });
+  if (!isFresh) await checkAppModule(settings, existing, { isFresh, backup });
   if (existing !== null) {
     checkRestoreAllowed(existing, backup);
-    await updateHttpAndEtcdPorts(existing, settings);
+    await updateSidePorts(existing, settings);
     if (settings.maxTxnOps !== undefined) existing.setMaxTxnOps(settings.maxTxnOps);
     if (settings.slow !== undefined) existing.setSlow(settings.slow);
     if (settings.app !== undefined) changeApp(context, existing, settings.app);
@@ -167,8 +174,8 @@ async function openOrCreate(
 
 async function launch(context: CommandContext, startup: Startup): Promise<LaunchedNode[]> {
   const { cluster, isNew, signal, waitMs } = startup;
-  const down = cluster.nodes().filter((node) => node.state === "down");
-  if (down.length === 0) return [];
+  const stoppedNodes = cluster.nodes().filter((node) => node.state === "down");
+  if (stoppedNodes.length === 0) return [];
   const verb = isNew ? "Starting" : "Starting the stopped nodes of";
   context.printer.line(`${verb} cluster "${cluster.name}" in ${cluster.file.directory}`);
   const launched = await withStartProgress(
@@ -177,7 +184,7 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
     () =>
       launchNodes(
         cluster,
-        down.map(({ id }) => id),
+        stoppedNodes.map(({ id }) => id),
         {
           totalMs: waitMs === false ? null : waitMs,
           detachIfSlow: waitMs === false,
@@ -191,7 +198,7 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
   );
   const checkMark = context.printer.paint("good", "✓");
   context.printer.line(
-    launched.map(({ id, run }) => `${checkMark} ${id} pid ${run.pid}`).join("  "),
+    launched.map(({ id, runFile }) => `${checkMark} ${id} pid ${runFile.pid}`).join("  "),
   );
   return launched;
 }
@@ -213,7 +220,7 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
   const { cluster, isNew, startedAtMs, signal, waitMs } = startup;
   await using monitor = new ClusterMonitor(targetOf(cluster));
   const catchUp = new CatchUpTracker();
-  const check = (report: ClusterReport): ClusterReport | null =>
+  const reportIfCaughtUp = (report: ClusterReport): ClusterReport | null =>
     catchUp.isDone(report, runningNodeIds(report)) ? report : null;
   // An explicit `--wait` is a hard deadline, even if the nodes are still making progress.
   const leftMs = typeof waitMs === "number" ? startedAtMs + waitMs - performance.now() : null;
@@ -225,14 +232,14 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
     const { result } = await withStartProgress(
       context,
       cluster,
-      () => monitor.untilOrStalled(check, limits, signal),
+      () => monitor.untilOrStalled(reportIfCaughtUp, limits, signal),
       isNew,
     );
     if (result !== null) return result;
     throw notReadyError(cluster, monitor.report(), performance.now() - startedAtMs);
   } catch (error) {
     const ids = cluster.nodes().map(({ id }) => id);
-    throw signal.aborted && !isNew ? withRunningNodes(cluster, ids, error) : error;
+    throw signal.aborted && !isNew ? addRunningNodesToError(cluster, ids, error) : error;
   }
 }
 
@@ -274,14 +281,14 @@ function notReadyError(
   );
 }
 
-function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluster): void {
+function printConnectionHints({ printer }: CommandContext, { keyPath, file }: LocalCluster): void {
   if (keyPath !== null) {
     printer.line(`TLS and authentication are on. Commands here are the admin, with ${keyPath}`);
     const role = file.app === undefined ? "" : " --role application";
-    const add = printer.hints.rewrite(
+    const addUserCommand = printer.hints.rewrite(
       `quorate user add app --readwrite app/${role} --out app.creds`,
     );
-    printer.line(`Credentials for an application:  ${add}`);
+    printer.line(`Credentials for an application:  ${addUserCommand}`);
   }
   if (file.app !== undefined) {
     printer.line(
@@ -294,7 +301,7 @@ function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluste
   if (variables !== null) printer.line(`For etcd's clients:\n${variables}`);
 }
 
-function accessFields({ keyPath, file }: LocalCluster): Record<string, JsonValue> {
+function connectionFields({ keyPath, file }: LocalCluster): Record<string, JsonValue> {
   const [httpAddresses, etcdEndpoints] = [httpAddressesOf(file), etcdEndpointsOf(file)];
   return {
     ...(keyPath === null ? {} : { clusterKey: keyPath }),
@@ -324,20 +331,20 @@ function printRunning(
   }
   const startProgress = describeStartingNodes(nodes);
   if (startProgress !== "") printer.line(`${printer.paint("warning", "!")} ${startProgress}`);
-  printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
-  printAccess(context, cluster);
+  printer.table(startedNodesTable(nodes, report?.nodes ?? []), "readable");
+  printConnectionHints(context, cluster);
   const nextSteps = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
-  const commands = nextSteps.map((words) => printer.hints.rewrite(`quorate ${words}`));
+  const commands = nextSteps.map((commandArgs) => printer.hints.rewrite(`quorate ${commandArgs}`));
   printer.line(["Next:", ...commands].join("\n  "));
   printer.document("UpResult", {
     name: cluster.name,
     directory: cluster.file.directory,
-    ...accessFields(cluster),
+    ...connectionFields(cluster),
     ...(cluster.file.slow === true ? { slow: true } : {}),
     ...(cluster.file.app === undefined ? {} : { app: cluster.file.app }),
     alreadyRunning: launched.length === 0,
     started: launched.map(({ id }) => id),
-    processes: nodes.map(processFields),
+    processes: nodes.map(processJson),
     status: report === null ? null : reportFields(report),
     ...(restored === null ? {} : { restored }),
   });
@@ -352,7 +359,7 @@ async function finishRestore(context: CommandContext, cluster: LocalCluster): Pr
   if (file.restoreFrom === undefined || countInitializedNodes(file) < file.nodes.length) return;
   cluster.recordRestored();
   context.printer.line(`The restore of ${file.restoreFrom} has finished.`);
-  await deleteOrPutBackOld(context, cluster.name);
+  await deleteOrPutBackOldCluster(context, cluster.name);
 }
 
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
@@ -365,7 +372,7 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
     launched = await launch(context, startup);
     const restored =
       backup === null ? null : await restoreLocally(context, cluster, backup, signal);
-    if (isNew || backup !== null) await deleteOrPutBackOld(context, cluster.name);
+    if (isNew || backup !== null) await deleteOrPutBackOldCluster(context, cluster.name);
     if (!cluster.file.bootstrapped) cluster.recordBootstrapped();
     if (cluster.file.slow === true) context.printer.line(SLOW_NOTE);
     const report = waitMs === false ? null : await waitForLeader(context, startup);
@@ -375,7 +382,7 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
     const isAbandoned = signal.aborted || error instanceof UnusableBackupError;
     if (!isNew || isReplacement || !isAbandoned) throw error;
     const started = launched.filter((node) => !node.adopted).map(({ id }) => id);
-    await rollBack(cluster, started, "quorate up");
+    await killLaunchedNodes(cluster, started, "quorate up");
     cluster.delete();
     throw error;
   }
@@ -400,7 +407,7 @@ function requestedSettings(options: UpOptions, backup: BackupArgument | null): R
     directory: options.dir ?? null,
     secure: options.secure,
     slow: options.slow,
-    app: options.app === undefined ? undefined : resolve(withHome(options.app)),
+    app: options.app === undefined ? undefined : resolve(expandTilde(options.app)),
     httpPort: options.httpListen,
     etcd: options.etcdBasePort ?? options.etcd,
     maxTxnOps: options.maxTxnOps,
@@ -421,16 +428,16 @@ async function runUp(
     if (backup !== null) checkTlsRequirement(backup, options.secure);
     await confirmRemoval(context, name, options.yes);
   }
-  const signal = context.interrupts.claim();
-  using clusterLock = await lock(context, name, signal);
+  const signal = context.interrupts.enableGracefulStop();
+  using clusterLock = await acquireClusterLock(context, name, signal);
   try {
-    if (await deleteOrPutBackOld(context, name)) {
+    if (await deleteOrPutBackOldCluster(context, name)) {
       context.printer.note(`A restore had not finished, so "${name}" has its old data again.`);
     }
     const opened = await openOrCreate(context, name, settings, { isFresh: options.fresh, backup });
     await createKeyIfNew(opened.cluster.file);
     await writeCaFile(opened.cluster.file);
-    connectAsOwner(opened.cluster);
+    useLocalAdminCredentials(opened.cluster);
     const waitMs = options.wait === true ? null : options.wait;
     await startCluster(context, {
       ...opened,

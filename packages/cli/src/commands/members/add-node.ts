@@ -16,10 +16,10 @@ import { type LaunchedNode, launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { type PromotionProgress, promotionProgress } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
-import { processFields } from "../../cluster/reports/nodes-table.ts";
+import { processJson } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
-import { lock, targetOf } from "../../target/local-nodes.ts";
+import { acquireClusterLock, targetOf } from "../../target/local-nodes.ts";
 import { DEFAULT_CHANGE_FLAGS, requestChange } from "./member-request.ts";
 import { LOCAL_HOST } from "../../local-cluster/create.ts";
 import { firstTakenPort, PORT_MAX } from "../../local-cluster/processes/ports.ts";
@@ -53,7 +53,7 @@ async function rollBackNode(cluster: LocalCluster, id: NodeId): Promise<void> {
   cluster.removeNode(id, { wasMember: false, purge: true });
 }
 
-async function launchJoining(
+async function launchJoiningNode(
   context: CommandContext,
   cluster: LocalCluster,
   node: LocalNode,
@@ -64,7 +64,7 @@ async function launchJoining(
     const options = { signal, rollbackReason: "quorate add-node", areNodesNew: true };
     const [launched] = await launchNodes(cluster, [node.id], options);
     if (launched === undefined) throw new Error(`${node.id} was not started`);
-    const listeningMessage = `${node.id} is listening on ${addressOf(node)} (pid ${launched.run.pid})`;
+    const listeningMessage = `${node.id} is listening on ${addressOf(node)} (pid ${launched.runFile.pid})`;
     context.printer.line(`${context.printer.paint("good", "✓")} ${listeningMessage}`);
     return launched;
   } catch (error) {
@@ -74,7 +74,7 @@ async function launchJoining(
 }
 
 /** Asks the cluster to add the node, and rolls the node back if that definitely failed. */
-async function admit(
+async function addMemberOrRollBack(
   context: CommandContext,
   cluster: LocalCluster,
   node: LocalNode,
@@ -92,14 +92,14 @@ async function admit(
 
 function notPromotedError(
   id: NodeId,
-  admission: PromotionProgress | null,
+  promotion: PromotionProgress | null,
   waitedMs: number,
 ): CommandError {
-  const isPromotionAbandoned = admission?.kind === "learner";
+  const isPromotionAbandoned = promotion?.kind === "learner";
   const message = isPromotionAbandoned
     ? `${id} remains a learner: it did not catch up within ten rounds`
     : `${id} is still not a voter after ${formatDuration(waitedMs)}`;
-  const progress = admission?.kind === "staging" ? [admission.progress] : [];
+  const progress = promotion?.kind === "staging" ? [promotion.progress] : [];
   return new CommandError("checkFailed", message, {
     why: isPromotionAbandoned
       ? []
@@ -115,30 +115,30 @@ async function waitForPromotion(
   id: NodeId,
   totalMs: number | null,
 ): Promise<ClusterReport> {
-  const began = performance.now();
+  const startedAtMs = performance.now();
   await using monitor = new ClusterMonitor(targetOf(cluster));
   let lastProgress = "";
-  let wasStaging = false;
-  const check = (report: ClusterReport): PromotionProgress | null => {
-    const admission = promotionProgress(report, id);
+  let wasSeenCatchingUp = false;
+  const checkPromotion = (report: ClusterReport): PromotionProgress | null => {
+    const promotion = promotionProgress(report, id);
     // Wait until every node has replied, or the slower ones would be shown as down.
-    if (admission === null || !monitor.hasObservedAll()) return null;
-    if (admission.kind === "staging") {
-      wasStaging = true;
-      if (admission.progress !== lastProgress) {
-        context.printer.progress(`${id} ${admission.progress}`);
+    if (promotion === null || !monitor.hasObservedAll()) return null;
+    if (promotion.kind === "staging") {
+      wasSeenCatchingUp = true;
+      if (promotion.progress !== lastProgress) {
+        context.printer.progress(`${id} ${promotion.progress}`);
       }
-      lastProgress = admission.progress;
+      lastProgress = promotion.progress;
       return null;
     }
     // Until the node has been seen catching up (`staging`), a report that does not list it may
     // simply be out of date.
-    return admission.kind === "voter" || wasStaging ? admission : null;
+    return promotion.kind === "voter" || wasSeenCatchingUp ? promotion : null;
   };
   const stallMs = totalMs === null ? scaleIfSlow(STALL_TIMEOUT_MS) : Infinity;
-  const { result } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
+  const { result } = await monitor.untilOrStalled(checkPromotion, { stallMs, totalMs }, null);
   const report = monitor.report();
-  const tookMs = performance.now() - began;
+  const tookMs = performance.now() - startedAtMs;
   if (result?.kind !== "voter") throw notPromotedError(id, promotionProgress(report, id), tookMs);
   const took = formatDuration(tookMs);
   const { printer } = context;
@@ -158,10 +158,10 @@ export async function addLocalNode(
   id: NodeId | null,
   options: AddNodeOptions,
 ): Promise<{ id: NodeId; report: ClusterReport }> {
-  const signal = context.interrupts.claim();
+  const signal = context.interrupts.enableGracefulStop();
   const node = await newNode(cluster, id);
-  await launchJoining(context, cluster, node, signal);
-  await admit(context, cluster, node, options.learner);
+  await launchJoiningNode(context, cluster, node, signal);
+  await addMemberOrRollBack(context, cluster, node, options.learner);
   const shouldWait = !options.learner && options.wait !== false;
   const totalMs = typeof options.wait === "number" ? options.wait : null;
   if (shouldWait) {
@@ -180,14 +180,14 @@ async function addNode(
   options: AddNodeOptions,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
-  using _lock = await lock(context, cluster.name, null);
+  using _lock = await acquireClusterLock(context, cluster.name, null);
   cluster.reload();
   const added = await addLocalNode(context, cluster, id ?? null, options);
   const undo = context.printer.hints.rewrite(`Undo: quorate remove-node ${added.id}`);
   context.printer.line(context.printer.paint("dim", undo));
   context.printer.document("AddNodeResult", {
     id: added.id,
-    process: processFields(cluster.node(added.id)),
+    process: processJson(cluster.node(added.id)),
     status: reportFields(added.report),
   });
 }
@@ -214,7 +214,7 @@ export function addAddNodeCommand({ program, runAction }: CommandLine): void {
 }
 
 /** Whether this id is or was used in the cluster, as far as this machine knows. */
-function isUsed(cluster: LocalCluster, id: NodeId): boolean {
+function wasIdEverUsed(cluster: LocalCluster, id: NodeId): boolean {
   const { nodes, removedIds } = cluster.file;
   const isInClusterFile = nodes.some((node) => node.id === id) || removedIds.includes(id);
   return isInClusterFile || cluster.hasNodeFolder(id);
@@ -224,7 +224,7 @@ function isUsed(cluster: LocalCluster, id: NodeId): boolean {
 export function nextFreeId(cluster: LocalCluster, reserved: readonly NodeId[] = []): NodeId {
   for (let number = 1; ; number += 1) {
     const id = `n${number}`;
-    if (!isUsed(cluster, id) && !reserved.includes(id)) return id;
+    if (!wasIdEverUsed(cluster, id) && !reserved.includes(id)) return id;
   }
 }
 
@@ -244,18 +244,21 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
       },
     );
   }
-  if (!isUsed(cluster, id)) return;
+  if (!wasIdEverUsed(cluster, id)) return;
   throw new CommandError("localConflict", `the node name "${id}" was used before`, {
     why: ["names cannot be reused: peers may remember the old node's votes and acknowledgements"],
     try: [`quorate add-node ${nextFreeId(cluster)}`],
   });
 }
 
-/** The first free port above `highest` whose derived ports, for HTTP and etcd's API, are free too. */
-async function findNodePort(file: ClusterFile, highest: number): Promise<number | null> {
+/**
+ * The first free port above `highestNodePort` whose derived ports, for HTTP and etcd's API, are
+ * free too.
+ */
+async function findNodePort(file: ClusterFile, highestNodePort: number): Promise<number | null> {
   // A stopped node's ports are not in use, but stay reserved for it.
   const reserved = new Set(file.nodes.flatMap((node) => portsOf(file, node)));
-  for (let port = highest + 1; ; port += 1) {
+  for (let port = highestNodePort + 1; ; port += 1) {
     const ports = portsOf(file, { port });
     if (Math.max(...ports) > PORT_MAX) return null;
     if (ports.some((candidate) => reserved.has(candidate))) continue;
@@ -270,10 +273,10 @@ async function findNodePort(file: ClusterFile, highest: number): Promise<number 
  */
 export async function newNode(cluster: LocalCluster, id: NodeId | null): Promise<LocalNode> {
   if (id !== null) checkNewId(cluster, id);
-  const highest = Math.max(...cluster.file.nodes.map((node) => node.port));
-  const port = await findNodePort(cluster.file, highest);
+  const highestNodePort = Math.max(...cluster.file.nodes.map((node) => node.port));
+  const port = await findNodePort(cluster.file, highestNodePort);
   if (port === null) {
-    throw new CommandError("localConflict", `no port above ${highest} is free`, {
+    throw new CommandError("localConflict", `no port above ${highestNodePort} is free`, {
       try: ["quorate ps -a"],
     });
   }

@@ -77,10 +77,10 @@ export function printChange(
     printer.line(flags.dryRun && step.startsWith("votes") ? step : `${prefix} ${step}`);
   }
   if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");
-  printer.document("MemberChangeResult", changeFields(change, flags, result));
+  printer.document("MemberChangeResult", changeResultJson(change, flags, result));
 }
 
-function changeFields(
+function changeResultJson(
   change: MembersChange,
   flags: ChangeFlags,
   result: ChangeMembersResult,

@@ -20,7 +20,7 @@ import type { Table } from "../../output/table.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
 import { DEFAULT_ENDPOINT_SOURCE, noReplyError } from "../../target/unreachable.ts";
 import { ADD_AND_WAIT, addLocalNode, nextFreeId } from "./add-node.ts";
-import { lock } from "../../target/local-nodes.ts";
+import { acquireClusterLock } from "../../target/local-nodes.ts";
 import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 import type { ChangeFlags } from "./member-request.ts";
 import { printChange, requestChange } from "./member-request.ts";
@@ -64,7 +64,7 @@ function checkedId(text: string): string {
   });
 }
 
-async function list(context: CommandContext): Promise<void> {
+async function listMembers(context: CommandContext): Promise<void> {
   const { printer } = context;
   const target = resolveTarget(context);
   const report = await observeCluster(target, context.options.timeoutMs);
@@ -80,11 +80,11 @@ async function list(context: CommandContext): Promise<void> {
     clusterId: report.clusterId,
     configurationIndex: jsonCount(membership.configurationIndex),
     toldBy: membership.reportedBy,
-    members: membership.members.map(memberFields),
+    members: membership.members.map(memberToJson),
   });
 }
 
-async function change(
+async function runMemberChange(
   context: CommandContext,
   requested: MembersChange,
   flags: ChangeFlags,
@@ -112,8 +112,8 @@ async function replaceLocal(
       try: [`quorate member replace ${name}`, "quorate member list"],
     });
   }
-  const { cluster: local, rule } = resolveTarget(context);
-  if (local === null && rule !== DEFAULT_ENDPOINT_SOURCE) {
+  const { cluster: local, endpointsSource } = resolveTarget(context);
+  if (local === null && endpointsSource !== DEFAULT_ENDPOINT_SOURCE) {
     throw new CommandError("usage", `name the node that replaces ${name}`, {
       why: ["only in a local cluster can this command start the new node itself"],
       try: [
@@ -123,7 +123,7 @@ async function replaceLocal(
   }
   const cluster = requireLocalCluster(context);
   const id = await resolveMember(context, name);
-  using _lock = await lock(context, cluster.name, null);
+  using _lock = await acquireClusterLock(context, cluster.name, null);
   cluster.reload();
   cluster.node(id);
   await checkApp(cluster.file.app, safeAppCheckDepth(cluster.nodes(), nextFreeId(cluster)));
@@ -132,13 +132,13 @@ async function replaceLocal(
   context.printer.document("ReplaceResult", { id, withId: added.id });
 }
 
-async function replace(
+async function replaceMember(
   context: CommandContext,
   id: string,
-  replacement: readonly string[],
+  newIdAndAddress: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
-  const [withId, address, ...extraArguments] = replacement;
+  const [withId, address, ...extraArguments] = newIdAndAddress;
   if (withId === undefined) return replaceLocal(context, id, flags);
   if (address === undefined || extraArguments.length > 0) {
     throw new CommandError("usage", "replace takes a new name and its address, or neither", {
@@ -151,10 +151,10 @@ async function replace(
     withId: checkedId(withId),
     address: checkedAddress(address),
   } as const;
-  return change(context, requested, flags);
+  return runMemberChange(context, requested, flags);
 }
 
-function withFlags(command: Command): Command {
+function withChangeFlags(command: Command): Command {
   return command
     .option("--dry-run", "show the steps without changing anything", false)
     .option(
@@ -179,9 +179,9 @@ export function addMemberCommand({ program, runAction }: CommandLine): void {
   member
     .command("list")
     .summary("list the members and their roles")
-    .action(() => runAction(list));
+    .action(() => runAction(listMembers));
   const changeCommand = (name: string, summary: string): Command =>
-    withFlags(member.command(name).summary(summary));
+    withChangeFlags(member.command(name).summary(summary));
   const nodeChangeCommand = (name: string, summary: string): Command =>
     changeCommand(name, summary).argument("<node>", MEMBER_HELP);
   changeCommand("add", "add a member, which votes once it has caught up")
@@ -191,16 +191,20 @@ export function addMemberCommand({ program, runAction }: CommandLine): void {
     .action((id: string, address: string, { learner, ...flags }: AddMemberFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
       return runAction((context) =>
-        change(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
+        runMemberChange(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
       );
     });
   nodeChangeCommand("promote", "make a learner or a provisional voter a permanent voter").action(
     (id: string, flags: ChangeFlags) =>
-      runAction((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
+      runAction((context) =>
+        runMemberChange(context, { kind: "promote", id: checkedId(id) }, flags),
+      ),
   );
   nodeChangeCommand("remove", "remove a member, even the leader").action(
     (id: string, flags: ChangeFlags) =>
-      runAction((context) => change(context, { kind: "remove", id: checkedId(id) }, flags)),
+      runAction((context) =>
+        runMemberChange(context, { kind: "remove", id: checkedId(id) }, flags),
+      ),
   );
   nodeChangeCommand("replace", "replace a member with a new one in a single change")
     .argument(
@@ -208,13 +212,15 @@ export function addMemberCommand({ program, runAction }: CommandLine): void {
       "name and address of the new member; a local cluster can start one itself",
     )
     .action((id: string, replacement: string[], flags: ChangeFlags) =>
-      runAction((context) => replace(context, id, replacement, flags)),
+      runAction((context) => replaceMember(context, id, replacement, flags)),
     );
   nodeChangeCommand("update", "change a member's address")
     .argument("<host:port>", "its new address")
     .action((id: string, address: string, flags: ChangeFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
-      return runAction((context) => change(context, { kind: "updateAddress", ...fields }, flags));
+      return runAction((context) =>
+        runMemberChange(context, { kind: "updateAddress", ...fields }, flags),
+      );
     });
 }
 
@@ -241,7 +247,7 @@ function membersTable(membership: ReportedMembers, paint: Painter): Table {
 }
 
 /** A member in JSON. */
-function memberFields(member: ReportedMember): JsonValue {
+function memberToJson(member: ReportedMember): JsonValue {
   const { peer } = member;
   return {
     id: member.id,

@@ -16,8 +16,8 @@ import { reportFields } from "../../cluster/reports/status-table.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   graceOption,
-  lock,
-  printKept,
+  acquireClusterLock,
+  printKeptPaths,
   requireSelectors,
   targetOf,
 } from "../../target/local-nodes.ts";
@@ -64,11 +64,11 @@ async function waitUntilRemoved(
   cluster: LocalCluster,
   id: NodeId,
 ): Promise<ClusterReport> {
-  const began = performance.now();
+  const startedAtMs = performance.now();
   await using monitor = new ClusterMonitor(targetOf(cluster));
-  const check = (report: ClusterReport): ClusterReport | null =>
+  const reportIfRemoved = (report: ClusterReport): ClusterReport | null =>
     isRemoved(report, id) ? report : null;
-  const report = await monitor.until(check, scaleIfSlow(REMOVAL_TIMEOUT_MS), null);
+  const report = await monitor.until(reportIfRemoved, scaleIfSlow(REMOVAL_TIMEOUT_MS), null);
   if (report === null) {
     const waited = formatDuration(scaleIfSlow(REMOVAL_TIMEOUT_MS));
     throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
@@ -77,7 +77,7 @@ async function waitUntilRemoved(
     });
   }
   const { printer } = context;
-  const took = formatDuration(performance.now() - began);
+  const took = formatDuration(performance.now() - startedAtMs);
   printer.line(`${printer.paint("good", "✓")} ${id} is no longer a member (after ${took}).`);
   return report;
 }
@@ -122,7 +122,7 @@ export async function removeLocalNode(
       : "Its data is deleted, except for the paths below.";
   const dataText = options.purge ? deletedText : `Its data is kept in ${keptPaths.join(", ")}`;
   context.printer.line(`${stoppedText}${dataText}`);
-  if (options.purge) printKept(context, keptPaths);
+  if (options.purge) printKeptPaths(context, keptPaths);
 }
 
 async function removeNode(
@@ -133,7 +133,7 @@ async function removeNode(
   requireSelectors([selector], "remove-node");
   const cluster = requireLocalCluster(context);
   if (options.purge) await confirm(context, `Delete the data of ${selector}?`, options.yes);
-  using _lock = await lock(context, cluster.name, null);
+  using _lock = await acquireClusterLock(context, cluster.name, null);
   cluster.reload();
   const ids = await selectLocalNodes(context, cluster, [selector], ["running", "paused", "down"]);
   const [id] = ids;

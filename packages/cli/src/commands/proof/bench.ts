@@ -1,7 +1,13 @@
 import { type Command, Option } from "commander";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import { ClientPool, Latencies, Load, type LoadPlan, type LoadResult } from "../../bench/load.ts";
+import {
+  ClientPool,
+  Latencies,
+  LoadGenerator,
+  type LoadPlan,
+  type LoadResult,
+} from "../../bench/load-generator.ts";
 import type { FailoverSignal } from "../../bench/failover.ts";
 import type { Target } from "../../cluster/target.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
@@ -33,7 +39,7 @@ The benchmark's keys begin with --prefix, and are deleted at the end.
 const COUNT_MAX = 1_000_000_000;
 const VALUE_MAX_BYTES = 1_000_000;
 const KEY_MAX_BYTES = 1_024;
-const PREFIX = "bench/";
+const DEFAULT_PREFIX = "bench/";
 const PREFIX_HELP = "prefix of the benchmark's keys";
 
 interface LoadFlags {
@@ -46,7 +52,7 @@ interface LoadFlags {
   readonly prefix: string;
 }
 
-interface KeyFlags extends LoadFlags {
+interface ReadWriteFlags extends LoadFlags {
   readonly consistency: "linearizable" | "stale";
   readonly readPercent: number;
 }
@@ -59,7 +65,7 @@ interface FailoverFlags {
   readonly prefix: string;
 }
 
-interface Bench {
+interface BenchSetup {
   readonly context: CommandContext;
   readonly pool: ClientPool;
   readonly keys: BenchKeys;
@@ -67,7 +73,7 @@ interface Bench {
 }
 
 /** Runs a benchmark on these keys, and deletes them afterwards. */
-async function withKeys(
+async function withKeyCleanup(
   context: CommandContext,
   target: Target,
   keys: BenchKeys,
@@ -83,17 +89,17 @@ async function withKeys(
   });
 }
 
-async function withLoad(
+async function withBenchSetup(
   context: CommandContext,
   flags: LoadFlags,
   isReadOnly: boolean,
-  run: (bench: Bench) => Promise<void>,
+  run: (bench: BenchSetup) => Promise<void>,
 ): Promise<void> {
   const { conns, clients, total, rate = null, prefix, keySize } = flags;
   const keys = new BenchKeys(prefix, keySize, total);
-  const signal = context.interrupts.claim();
+  const signal = context.interrupts.enableGracefulStop();
   const target = resolveTarget(context);
-  await withKeys(context, target, keys, async () => {
+  await withKeyCleanup(context, target, keys, async () => {
     const pool = new ClientPool(target.endpoints, {
       connections: Math.min(conns, clients),
       timeoutMs: context.options.timeoutMs,
@@ -107,26 +113,26 @@ async function withLoad(
   });
 }
 
-async function benchKeys(
+async function benchReadsAndWrites(
   context: CommandContext,
   workload: string,
   readShare: number,
-  flags: KeyFlags,
+  flags: ReadWriteFlags,
 ): Promise<void> {
   const { consistency, valSize } = flags;
   const value = Buffer.alloc(valSize, "v");
-  await withLoad(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
+  await withBenchSetup(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
     // Write the key that the benchmark's reads will fetch. Then read it with each client, so that
     // every connection is open before measuring.
-    const first = keys.keyAt(0);
-    await pool.clientFor(0).put(first, value);
-    await Promise.all(pool.all.map((client) => client.get(first)));
-    const load = new Load(plan);
+    const keyToRead = keys.keyAt(0);
+    await pool.clientFor(0).put(keyToRead, value);
+    await Promise.all(pool.all.map((client) => client.get(keyToRead)));
+    const load = new LoadGenerator(plan);
     const result = await withProgress(context, load, plan, () =>
-      load.run((requestIndex, client) =>
+      load.run((requestIndex, clientIndex) =>
         isRead(requestIndex, readShare)
-          ? pool.clientFor(client).get(first, { consistency })
-          : pool.clientFor(client).put(keys.keyAt(requestIndex), value),
+          ? pool.clientFor(clientIndex).get(keyToRead, { consistency })
+          : pool.clientFor(clientIndex).put(keys.keyAt(requestIndex), value),
       ),
     );
     report(context, { workload, flags, result });
@@ -144,11 +150,11 @@ async function benchWatch(
 ): Promise<void> {
   const { runWatchLoad } = await import("../../bench/watch-load.ts");
   const { watchers, valSize } = flags;
-  await withLoad(context, flags, false, async ({ pool, keys, plan }) => {
+  await withBenchSetup(context, flags, false, async ({ pool, keys, plan }) => {
     const watchPlan = { ...plan, watchers, key: keys.keyAt(0), valueBytes: valSize };
     const { deliveries, ...result } = await runWatchLoad(pool, watchPlan);
     const extraFields = { watchers, deliveries: latencyFields(deliveries) };
-    report(context, { workload: "watch", flags, result, more: extraFields });
+    report(context, { workload: "watch", flags, result, extraFields: extraFields });
     context.printer.line(`delivery to watchers: ${describeLatencies(deliveries)}`);
   });
 }
@@ -162,10 +168,10 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   const writeStalls = new Latencies();
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(() => `${kind}, ${victim}: ${writeStalls.count} of ${rounds} rounds`);
-  const signal = context.interrupts.claim();
+  const signal = context.interrupts.enableGracefulStop();
   const keys = new BenchKeys(prefix, prefix.length + 1, 1);
   const plan = { rounds, kind, victim, key: keys.keyAt(0), signal } as const;
-  await withKeys(context, targetOf(cluster), keys, async () => {
+  await withKeyCleanup(context, targetOf(cluster), keys, async () => {
     try {
       await measureFailover(context, cluster, plan, writeStalls);
     } finally {
@@ -187,7 +193,7 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
 
 async function withProgress(
   { stderr, options }: CommandContext,
-  load: Load,
+  load: LoadGenerator,
   { total }: LoadPlan,
   run: () => Promise<LoadResult>,
 ): Promise<LoadResult> {
@@ -205,10 +211,13 @@ interface BenchResult {
   readonly flags: LoadFlags;
   readonly result: LoadResult;
   /** Workload-specific fields to add to the JSON output. */
-  readonly more?: Readonly<Record<string, JsonValue>>;
+  readonly extraFields?: Readonly<Record<string, JsonValue>>;
 }
 
-function report({ printer }: CommandContext, { workload, flags, result, more }: BenchResult): void {
+function report(
+  { printer }: CommandContext,
+  { workload, flags, result, extraFields }: BenchResult,
+): void {
   const { conns, clients, valSize, rate } = flags;
   const { latencies, failed, firstFailure, tookMs, processorUs } = result;
   if (latencies.count === 0 && firstFailure !== null) throw firstFailure;
@@ -229,7 +238,7 @@ function report({ printer }: CommandContext, { workload, flags, result, more }: 
     processorUs,
     perSecond: Number(perSecond.toFixed(1)),
     ...latencyFields(latencies),
-    ...more,
+    ...extraFields,
   });
 }
 
@@ -257,15 +266,20 @@ interface LoadDefaults {
 
 /** The flags have the same names as in etcd's benchmark tool. */
 function addLoadOptions(command: Command, { conns, clients, total }: LoadDefaults): Command {
-  const count = (name: string, max = COUNT_MAX) => wholeNumberArgument(name, 1, max);
+  const countParser = (name: string, max = COUNT_MAX) => wholeNumberArgument(name, 1, max);
   return command
-    .option("--conns <n>", "number of connections", count("--conns", 10_000), conns)
-    .option("--clients <n>", "number of requests in flight", count("--clients"), clients)
-    .option("--total <n>", "total number of requests", count("--total"), total)
-    .option("--rate <n>", "requests per second (default: unlimited)", count("--rate"))
-    .option("--val-size <n>", "value size in bytes", count("--val-size", VALUE_MAX_BYTES), 256)
-    .option("--key-size <n>", "key size in bytes", count("--key-size", KEY_MAX_BYTES), 16)
-    .option("--prefix <text>", PREFIX_HELP, PREFIX);
+    .option("--conns <n>", "number of connections", countParser("--conns", 10_000), conns)
+    .option("--clients <n>", "number of requests in flight", countParser("--clients"), clients)
+    .option("--total <n>", "total number of requests", countParser("--total"), total)
+    .option("--rate <n>", "requests per second (default: unlimited)", countParser("--rate"))
+    .option(
+      "--val-size <n>",
+      "value size in bytes",
+      countParser("--val-size", VALUE_MAX_BYTES),
+      256,
+    )
+    .option("--key-size <n>", "key size in bytes", countParser("--key-size", KEY_MAX_BYTES), 16)
+    .option("--prefix <text>", PREFIX_HELP, DEFAULT_PREFIX);
 }
 
 function consistencyOption(): Option {
@@ -283,11 +297,14 @@ export function addBenchCommand({ program, runAction }: CommandLine): void {
     .helpCommand(false);
   const defaults = { conns: 16, clients: 256, total: 50_000 };
   addLoadOptions(bench.command("put").summary("write distinct keys"), defaults).action(
-    (flags: KeyFlags) => runAction((context) => benchKeys(context, "put", 0, flags)),
+    (flags: ReadWriteFlags) =>
+      runAction((context) => benchReadsAndWrites(context, "put", 0, flags)),
   );
   addLoadOptions(bench.command("get").summary("read one key"), defaults)
     .addOption(consistencyOption())
-    .action((flags: KeyFlags) => runAction((context) => benchKeys(context, "get", 1, flags)));
+    .action((flags: ReadWriteFlags) =>
+      runAction((context) => benchReadsAndWrites(context, "get", 1, flags)),
+    );
   addLoadOptions(bench.command("mixed").summary("mix reads and writes"), defaults)
     .addOption(consistencyOption())
     .option(
@@ -296,8 +313,8 @@ export function addBenchCommand({ program, runAction }: CommandLine): void {
       wholeNumberArgument("--read-percent", 0, 100),
       80,
     )
-    .action((flags: KeyFlags) =>
-      runAction((context) => benchKeys(context, "mixed", flags.readPercent / 100, flags)),
+    .action((flags: ReadWriteFlags) =>
+      runAction((context) => benchReadsAndWrites(context, "mixed", flags.readPercent / 100, flags)),
     );
   addLoadOptions(bench.command("watch").summary("measure how quickly changes reach watchers"), {
     conns: 16,
@@ -332,7 +349,7 @@ export function addBenchCommand({ program, runAction }: CommandLine): void {
       ).conflicts("signal"),
     )
     .option("--follower", "fail a follower instead of the leader")
-    .option("--prefix <text>", PREFIX_HELP, PREFIX)
+    .option("--prefix <text>", PREFIX_HELP, DEFAULT_PREFIX)
     .action((flags: FailoverFlags) => runAction((context) => benchFailover(context, flags)));
 }
 
@@ -345,9 +362,9 @@ class BenchKeys {
   constructor(prefix: string, keyBytes: number, count: number) {
     this.#prefix = prefix;
     this.#digits = keyBytes - Buffer.byteLength(prefix);
-    const needed = String(Math.max(0, count - 1)).length;
-    if (this.#digits >= needed) return;
-    const minKeyBytes = Buffer.byteLength(prefix) + needed;
+    const digitsNeeded = String(Math.max(0, count - 1)).length;
+    if (this.#digits >= digitsNeeded) return;
+    const minKeyBytes = Buffer.byteLength(prefix) + digitsNeeded;
     throw new CommandError("usage", `keys of ${keyBytes} bytes are too short for ${count} keys`, {
       try: [`--key-size ${minKeyBytes}`],
     });

@@ -10,7 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import type { JsonValue } from "../../output/json.ts";
-import { rejectFolderAsStdin, withHome } from "../../input/input-file.ts";
+import { rejectFolderAsStdin, expandTilde } from "../../input/input-file.ts";
 import { checkFile, type FileCheckProgress, NoHistoryError } from "../../verify/history-check.ts";
 
 const EXAMPLES = `
@@ -89,14 +89,14 @@ async function checkHistoryFile(
   }
 }
 
-async function check(
+async function checkAndPrintVerdict(
   context: CommandContext,
   file: string,
   options: CheckHistoryOptions,
 ): Promise<number> {
-  const began = performance.now();
+  const startMs = performance.now();
   const verdict = await checkHistoryFile(context, file, options);
-  const tookMs = performance.now() - began;
+  const tookMs = performance.now() - startMs;
   const { printer } = context;
   if (printer.format === "json") printer.document("HistoryVerdict", verdictFields(verdict, tookMs));
   else {
@@ -136,6 +136,6 @@ export function addCheckHistoryCommand({ program, runAction }: CommandLine): voi
     .option("--ignore-positions", "ignore the log positions recorded in the history", false)
     .addHelpText("after", EXAMPLES)
     .action((file: string, options: CheckHistoryOptions) =>
-      runAction((context) => check(context, withHome(file), options)),
+      runAction((context) => checkAndPrintVerdict(context, expandTilde(file), options)),
     );
 }

@@ -7,7 +7,7 @@ import { RequestError } from "@quorate/client/lib";
 import { Option } from "commander";
 
 import { explainDenial } from "../../connection/denial.ts";
-import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { requireMonitorPermission } from "../../cluster/observation/require-monitor.ts";
 import { connect } from "../../connection/connect.ts";
 import { isSettled } from "../../cluster/health/cluster-progress.ts";
 import { describeHealth } from "../../cluster/reports/cluster-wording.ts";
@@ -19,7 +19,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { withHome } from "../../input/input-file.ts";
+import { expandTilde } from "../../input/input-file.ts";
 import {
   makePrivateDirectory,
   removeIfEmpty,
@@ -51,7 +51,7 @@ Exit code 0: every reply was correct, no acknowledged write was lost, and every 
 10: the user lacks the role monitor, or may not read and write the prefix verify-.
 `;
 
-const FAULTS: Readonly<Record<string, () => FaultKind>> = {
+const FAULT_FACTORIES: Readonly<Record<string, () => FaultKind>> = {
   kill: () => new KillFault(),
   pause: () => new PauseFault(),
   partition: () => new PartitionFault(),
@@ -71,13 +71,13 @@ interface VerifyFlags {
 /** The most operations in one run, because the checker holds the whole history in memory. */
 const OPERATIONS_MAX = 500_000;
 
-const DURATION_MS = 60_000;
+const DEFAULT_DURATION_MS = 60_000;
 /**
  * The run's length on a cluster in slow mode (`up --slow`): enough for each kind of fault, and the
  * election that follows it.
  */
 const SLOW_DURATION_MS = 180_000;
-const MIN_RATE = 10;
+const DEFAULT_MIN_OPS_PER_SECOND = 10;
 const STATUS_UPDATES_PER_SECOND = 10;
 /** Upper bound for a random seed, which should be short enough to retype. */
 const SEED_MAX = 999_999_999;
@@ -87,10 +87,10 @@ const REQUEST_TIMEOUT_MS = 1_000;
 
 function faultsArgument(text: string): readonly string[] {
   const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
-  const unknownName = names.find((name) => !Object.hasOwn(FAULTS, name));
+  const unknownName = names.find((name) => !Object.hasOwn(FAULT_FACTORIES, name));
   if (unknownName === undefined) return [...new Set(names)];
   throw new CommandError("usage", `unknown fault "${unknownName}"`, {
-    why: [`faults: ${Object.keys(FAULTS).join(", ")}; or none`],
+    why: [`faults: ${Object.keys(FAULT_FACTORIES).join(", ")}; or none`],
     try: ["quorate verify --faults kill,pause,partition"],
   });
 }
@@ -99,7 +99,9 @@ function faultsArgument(text: string): readonly string[] {
  * The faults that `--faults` names, or all supported ones. Throws if a named one is unsupported.
  */
 function chooseFaults(flags: VerifyFlags, target: FaultTarget): FaultKind[] {
-  const kinds = (flags.faults ?? Object.keys(FAULTS)).flatMap((name) => FAULTS[name]?.() ?? []);
+  const kinds = (flags.faults ?? Object.keys(FAULT_FACTORIES)).flatMap(
+    (name) => FAULT_FACTORIES[name]?.() ?? [],
+  );
   if (flags.faults === null) return kinds.filter((kind) => kind.checkSupported(target) === true);
   for (const kind of kinds) {
     const trueOrReason = kind.checkSupported(target);
@@ -125,7 +127,7 @@ interface TargetConnection {
  * and pass.
  */
 async function requireAccess({ options }: CommandContext, target: Target): Promise<void> {
-  await requireMonitor(target, "verify");
+  await requireMonitorPermission(target, "verify");
   await using client = connect({ endpoints: target.endpoints, timeoutMs: options.timeoutMs });
   // Test write permission with a delete whose condition is never true, so that nothing changes.
   // Errors other than a denial are ignored here, because the run itself detects them.
@@ -138,11 +140,14 @@ async function requireAccess({ options }: CommandContext, target: Target): Promi
 }
 
 /** Finds all members and waits until they have caught up, so that the run starts without faults. */
-async function openTarget(context: CommandContext, selected: Target): Promise<TargetConnection> {
-  const { nodes } = await observeTarget(context, selected);
-  if (selected.credentialsSource !== undefined) await requireAccess(context, selected);
+async function openTarget(
+  context: CommandContext,
+  selectedTarget: Target,
+): Promise<TargetConnection> {
+  const { nodes } = await observeTarget(context, selectedTarget);
+  if (selectedTarget.credentialsSource !== undefined) await requireAccess(context, selectedTarget);
   const endpoints = nodes.map(({ address }) => address);
-  const monitor = new ClusterMonitor({ ...selected, endpoints }, STATUS_UPDATES_PER_SECOND);
+  const monitor = new ClusterMonitor({ ...selectedTarget, endpoints }, STATUS_UPDATES_PER_SECOND);
   const client = connect({
     endpoints,
     timeoutMs: scaleIfSlow(REQUEST_TIMEOUT_MS),
@@ -168,14 +173,14 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Ta
     .report()
     .nodes.every(({ answer }) => answer.kind === "answered" && answer.status.faultsAllowed);
   return {
-    target: { nodes, cluster: selected.cluster, allowsNetworkFaults, monitor, client },
+    target: { nodes, cluster: selectedTarget.cluster, allowsNetworkFaults, monitor, client },
     close,
   };
 }
 
 /** The requested rate, lowered if the run would exceed the checker's limit on operations. */
-function ratePerSecond(context: CommandContext, rate: number, duration: number): number {
-  const maxRate = Math.max(1, Math.floor((OPERATIONS_MAX * 1_000) / duration));
+function cappedRatePerSecond(context: CommandContext, rate: number, durationMs: number): number {
+  const maxRate = Math.max(1, Math.floor((OPERATIONS_MAX * 1_000) / durationMs));
   if (rate !== 0 && rate <= maxRate) return rate;
   const reason = `the checker handles at most ${OPERATIONS_MAX.toLocaleString("en")} operations`;
   if (rate !== 0) {
@@ -185,7 +190,7 @@ function ratePerSecond(context: CommandContext, rate: number, duration: number):
 }
 
 /** The folder for the history and, if the run fails, the nodes' logs. */
-function evidenceFolder(context: CommandContext, { cluster }: Target): string {
+function createEvidenceFolder(context: CommandContext, { cluster }: Target): string {
   if (cluster === null) return mkdtempSync(join(tmpdir(), "quorate-verify-"));
   const stamp = new Date().toISOString().replace(/[:.]/gu, "-");
   const folder = join(context.stateRoot, cluster.name, "verify", `${stamp}-${process.pid}`);
@@ -193,12 +198,12 @@ function evidenceFolder(context: CommandContext, { cluster }: Target): string {
   return folder;
 }
 
-function removeFolder(folder: string): void {
+function removeEvidenceFolder(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
   if (basename(dirname(folder)) === "verify") removeIfEmpty(dirname(folder));
 }
 
-function keepLogs(folder: string, { cluster }: Target): void {
+function copyNodeLogs(folder: string, { cluster }: Target): void {
   for (const { id, logPath } of cluster?.nodes() ?? []) {
     if (existsSync(logPath)) copyFileSync(logPath, join(folder, `${id}.log`));
   }
@@ -227,20 +232,20 @@ function phaseText(
 async function runVerify(
   context: CommandContext,
   flags: VerifyFlags,
-  selected: Target,
+  selectedTarget: Target,
   historyPath: string,
 ): Promise<{ readonly report: VerifyReport; readonly seed: number }> {
   const { printer, stderr, options } = context;
-  const connection = await openTarget(context, selected);
+  const connection = await openTarget(context, selectedTarget);
   const { target } = connection;
-  const line = new ProgressLine(stderr, options.quiet);
-  const durationMs = flags.duration ?? Math.min(scaleIfSlow(DURATION_MS), SLOW_DURATION_MS);
+  const progressLine = new ProgressLine(stderr, options.quiet);
+  const durationMs = flags.duration ?? Math.min(scaleIfSlow(DEFAULT_DURATION_MS), SLOW_DURATION_MS);
   const seed = flags.seed ?? randomInt(SEED_MAX);
   try {
     const faults = chooseFaults(flags, target);
     const names = faults.length === 0 ? "no faults" : faults.map(({ name }) => name).join(", ");
-    const length = formatDuration(durationMs);
-    printer.note(`${flags.clients} clients for ${length}, ${names}; seed ${seed}`);
+    const durationText = formatDuration(durationMs);
+    printer.note(`${flags.clients} clients for ${durationText}, ${names}; seed ${seed}`);
     let activeFaultText = "";
     const report = await verifyCluster({
       target,
@@ -248,39 +253,41 @@ async function runVerify(
       durationMs,
       clients: flags.clients,
       seed,
-      ratePerSecond: ratePerSecond(context, flags.rate, durationMs),
-      okPerSecondMin: flags.minRate ?? MIN_RATE / scaleIfSlow(1),
+      ratePerSecond: cappedRatePerSecond(context, flags.rate, durationMs),
+      okPerSecondMin: flags.minRate ?? DEFAULT_MIN_OPS_PER_SECOND / scaleIfSlow(1),
       historyPath,
-      signal: context.interrupts.claim(),
+      signal: context.interrupts.enableGracefulStop(),
       onFault: (record, stage) => {
         activeFaultText =
           stage === "tried" && record.event.kind === "happened" ? record.event.text : "";
-        line.printAbove(() => printer.note(faultLine(record, stage)));
+        progressLine.printAbove(() => printer.note(faultLine(record, stage)));
       },
-      onPhase: (phase) => line.show(phaseText(phase, durationMs, () => activeFaultText)),
+      onPhase: (phase) => progressLine.show(phaseText(phase, durationMs, () => activeFaultText)),
     });
     return { report, seed };
   } finally {
-    line.end();
+    progressLine.end();
     await connection.close();
   }
 }
 
 async function verify(context: CommandContext, flags: VerifyFlags): Promise<number> {
-  const selected = resolveTarget(context);
-  const folder = evidenceFolder(context, selected);
+  const selectedTarget = resolveTarget(context);
+  const folder = createEvidenceFolder(context, selectedTarget);
   const historyPath =
-    flags.history === undefined ? join(folder, "history.ndjson") : resolve(withHome(flags.history));
+    flags.history === undefined
+      ? join(folder, "history.ndjson")
+      : resolve(expandTilde(flags.history));
   let keepsEvidence = false;
   try {
-    const { report, seed } = await runVerify(context, flags, selected, historyPath);
+    const { report, seed } = await runVerify(context, flags, selectedTarget, historyPath);
     keepsEvidence = report.problems.length > 0;
-    if (keepsEvidence) keepLogs(folder, selected);
+    if (keepsEvidence) copyNodeLogs(folder, selectedTarget);
     const { printer } = context;
     const keptHistoryPath = keepsEvidence || flags.history !== undefined ? historyPath : null;
     for (const text of verifyLines(report, printer.paint)) printer.line(text);
     if (keptHistoryPath !== null) printer.line(`history  ${keptHistoryPath}`);
-    if (keepsEvidence && selected.cluster !== null) printer.line(`logs     ${folder}`);
+    if (keepsEvidence && selectedTarget.cluster !== null) printer.line(`logs     ${folder}`);
     const resultLabel = keepsEvidence
       ? printer.paint("bad", "✗ FAILED")
       : printer.paint("good", "✓ PASSED");
@@ -291,12 +298,12 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
     // An unexpected error gives no verdict, but the history shows what led to it.
     keepsEvidence = !(error instanceof CommandError) && existsSync(historyPath);
     if (keepsEvidence) {
-      keepLogs(folder, selected);
+      copyNodeLogs(folder, selectedTarget);
       context.printer.note(`history and logs: ${folder}`);
     }
     throw error;
   } finally {
-    if (!keepsEvidence) removeFolder(folder);
+    if (!keepsEvidence) removeEvidenceFolder(folder);
   }
 }
 
@@ -333,7 +340,7 @@ export function addVerifyCommand({ program, runAction }: CommandLine): void {
     )
     .addOption(
       new Option("--min-rate <n>", "fail if fewer operations per second succeed")
-        .default(null, String(MIN_RATE))
+        .default(null, String(DEFAULT_MIN_OPS_PER_SECOND))
         .argParser(wholeNumberArgument("--min-rate", 0, 1_000_000)),
     )
     .option(

@@ -1,7 +1,7 @@
 import { retireClusterKey } from "@quorate/wire/pki";
 
 import type { KeyFile } from "../../cluster-key/key-file.ts";
-import { keyAndTarget, keyFields, replaceKeyFile } from "../../cluster-key/key-file.ts";
+import { resolveKeyAndTarget, keyFields, replaceKeyFile } from "../../cluster-key/key-file.ts";
 import {
   affectedUsers,
   type AffectedUsers,
@@ -9,7 +9,7 @@ import {
   copyKeyInstruction,
   issueCredentialsCommand,
   describeUsers,
-  printSteps,
+  printNextSteps,
 } from "../../cluster-key/member-security.ts";
 import type { Target } from "../../cluster/target.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -22,30 +22,33 @@ export async function retireKey(
   isForced: boolean,
 ): Promise<void> {
   const { printer } = context;
-  const { file, target } = keyAndTarget(context, keyPath);
+  const { file, target } = resolveKeyAndTarget(context, keyPath);
   const { signer, previous } = file.key;
   let users: AffectedUsers | null = null;
-  const key = retireClusterKey(file.key);
+  const keyWithoutOldCa = retireClusterKey(file.key);
   if (previous === null) {
     printer.line(`${file.path} has only CA ${signer.id}; nothing was changed.`);
-    printSteps(printer, [`quorate key status${file.commandArgument}`]);
+    printNextSteps(printer, [`quorate key status${file.commandArgument}`]);
   } else {
     users = isForced
-      ? await usersIfKnown(context, file, target)
+      ? await tryReadAffectedUsers(context, file, target)
       : await checkSafeToRetire(context, file, target);
-    replaceKeyFile(file, key);
+    replaceKeyFile(file, keyWithoutOldCa);
     printer.line(`✓ Retired CA ${previous.id}: ${file.path} now has only CA ${signer.id}.`);
     for (const line of users === null ? [] : describeUsers(users)) printer.line(line);
-    const isLocal = keyPath === undefined && (target?.cluster ?? null) !== null;
-    printSteps(printer, [
-      ...(isLocal
+    const isLocalCluster = keyPath === undefined && (target?.cluster ?? null) !== null;
+    printNextSteps(printer, [
+      ...(isLocalCluster
         ? []
         : [copyKeyInstruction(file, "every host, which trusts the old CA until then")]),
       `quorate key status${file.commandArgument} --wait`,
     ]);
   }
   const result = { isChanged: previous !== null, retired: previous?.id ?? null, users };
-  printer.document("KeyRetireResult", { ...keyFields({ ...file, key }), ...result });
+  printer.document("KeyRetireResult", {
+    ...keyFields({ ...file, key: keyWithoutOldCa }),
+    ...result,
+  });
 }
 
 /**
@@ -76,7 +79,7 @@ async function checkSafeToRetire(
       try: [`copy ${file.path} there`, `quorate key status${commandArgument} --wait`, forceCommand],
     });
   }
-  const users = await readUsers(context, file, target);
+  const users = await readAffectedUsers(context, file, target);
   const [firstLockedOutUser] = users.onlyOld;
   if (firstLockedOutUser === undefined) return users;
   throw new CommandError("checkFailed", "nothing was retired: users would be locked out", {
@@ -85,7 +88,7 @@ async function checkSafeToRetire(
   });
 }
 
-async function readUsers(
+async function readAffectedUsers(
   context: CommandContext,
   { key }: KeyFile,
   target: Target,
@@ -100,13 +103,13 @@ async function readUsers(
  * The users affected by retiring the old CA. Prints a warning and returns null if the cluster
  * cannot list its users.
  */
-export async function usersIfKnown(
+export async function tryReadAffectedUsers(
   context: CommandContext,
   file: KeyFile,
   target: Target | null,
 ): Promise<AffectedUsers | null> {
   try {
-    return target === null ? null : await readUsers(context, file, target);
+    return target === null ? null : await readAffectedUsers(context, file, target);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     context.printer.note(`warning: cannot list the users with old certificates: ${error.message}`);

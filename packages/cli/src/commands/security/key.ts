@@ -3,10 +3,10 @@ import * as pki from "@quorate/wire/pki";
 import type { Authority, ClusterKey } from "@quorate/wire/pki";
 
 import {
-  keyAndTarget,
+  resolveKeyAndTarget,
   keyFields,
   type KeyFile,
-  namedKeyFile,
+  readNamedKeyFile,
   replaceKeyFile,
 } from "../../cluster-key/key-file.ts";
 import {
@@ -15,19 +15,19 @@ import {
   copyKeyInstruction,
   issueCredentialsCommand,
   describeUsers,
-  memberFields,
+  memberSecurityJsonFields,
   type MemberSecurity,
-  printSteps,
+  printNextSteps,
   usesKey,
 } from "../../cluster-key/member-security.ts";
 import { readKeyFile } from "../../connection/read-key-file.ts";
-import { fileFailure, systemCode } from "../../shell/file-failure.ts";
+import { fileFailure, systemErrorCode } from "../../shell/file-failure.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { withHome } from "../../input/input-file.ts";
+import { expandTilde } from "../../input/input-file.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { retireKey, usersIfKnown } from "./key-retire.ts";
+import { retireKey, tryReadAffectedUsers } from "./key-retire.ts";
 import type { Printer } from "../../output/printer.ts";
 import type { Table } from "../../output/table.ts";
 import { formatDuration } from "../../shell/durations.ts";
@@ -43,13 +43,13 @@ Without a file, they use the key of --config, of --credentials or of the local c
 Each is safe to repeat and to interrupt, and changes only the file. See docs/guides/certificates.md.
 `;
 
-const TARGET_HINT = "add --config or --endpoints, to see which members have this key";
+const SPECIFY_CLUSTER_HINT = "add --config or --endpoints, to see which members have this key";
 
 /**
  * Rotation is suggested this long before the CA expires. The nodes start warning about the expiry
  * at the same time.
  */
-const ROTATE_WITHIN_MS = 180 * 86_400_000;
+const ROTATE_BEFORE_EXPIRY_MS = 180 * 86_400_000;
 
 function clusterIdArgument(text: string): string {
   if (isIdentifier(text)) return text;
@@ -69,14 +69,18 @@ async function createIfAbsent(path: string, clusterId: string): Promise<boolean>
     pki.writeSecretFile(path, text, "create");
     return true;
   } catch (error) {
-    if (systemCode(error) === "EEXIST") return false;
+    if (systemErrorCode(error) === "EEXIST") return false;
     throw fileFailure(path, "written", error);
   }
 }
 
-async function create({ printer }: CommandContext, name: string, clusterId: string): Promise<void> {
-  const isChanged = await createIfAbsent(withHome(name), clusterId);
-  const file = namedKeyFile(name);
+async function create(
+  { printer }: CommandContext,
+  keyPath: string,
+  clusterId: string,
+): Promise<void> {
+  const isChanged = await createIfAbsent(expandTilde(keyPath), clusterId);
+  const file = readNamedKeyFile(keyPath);
   const { path, key } = file;
   if (key.clusterId !== clusterId) {
     throw new CommandError("failed", `${path} exists, and is the key of cluster ${key.clusterId}`, {
@@ -88,7 +92,7 @@ async function create({ printer }: CommandContext, name: string, clusterId: stri
       ? `✓ Wrote ${path}, the key of cluster ${clusterId} (CA ${key.signer.id}). Its holder is the admin: keep it secret.`
       : `${path} is already the key of cluster ${clusterId} (CA ${key.signer.id}); nothing was changed.`,
   );
-  printSteps(printer, [
+  printNextSteps(printer, [
     "Copy it to every host, and restart the nodes one at a time with --cluster-key.",
     `quorate secure --credentials ${quoteForShell(path)} --endpoints HOST:PORT`,
   ]);
@@ -99,18 +103,18 @@ async function rotate(context: CommandContext, keyPath: string | undefined): Pro
   const { printer } = context;
   const { file, target } =
     keyPath === undefined
-      ? keyAndTarget(context, keyPath)
-      : { file: namedKeyFile(keyPath), target: null };
+      ? resolveKeyAndTarget(context, keyPath)
+      : { file: readNamedKeyFile(keyPath), target: null };
   const isChanged = file.key.previous === null;
   const key = isChanged ? await pki.rotateClusterKey(file.key) : file.key;
   if (isChanged) replaceKeyFile(file, key);
-  const state = `CA ${key.signer.id} signs, and CA ${key.previous?.id} is trusted until it is retired`;
+  const caSummary = `CA ${key.signer.id} signs, and CA ${key.previous?.id} is trusted until it is retired`;
   printer.line(
     isChanged
-      ? `✓ Rotated ${file.path}: ${state}.`
-      : `${file.path} is already rotated: ${state}. Nothing was changed.`,
+      ? `✓ Rotated ${file.path}: ${caSummary}.`
+      : `${file.path} is already rotated: ${caSummary}. Nothing was changed.`,
   );
-  printSteps(printer, stepsAfterRotation(file, (target?.cluster ?? null) !== null));
+  printNextSteps(printer, stepsAfterRotation(file, (target?.cluster ?? null) !== null));
   printer.document("KeyRotateResult", { ...keyFields({ ...file, key }), isChanged });
 }
 
@@ -160,11 +164,13 @@ async function printKeyStatus(
   keyPath: string | undefined,
   mustWait: boolean,
 ): Promise<void> {
-  const { file, target } = keyAndTarget(context, keyPath);
+  const { file, target } = resolveKeyAndTarget(context, keyPath);
   const { key } = file;
   if (target === null) {
-    if (!mustWait) return print(context.printer, file, null, null);
-    throw new CommandError("usage", `where is cluster ${key.clusterId}?`, { try: [TARGET_HINT] });
+    if (!mustWait) return printKeyReport(context.printer, file, null, null);
+    throw new CommandError("usage", `where is cluster ${key.clusterId}?`, {
+      try: [SPECIFY_CLUSTER_HINT],
+    });
   }
   const allUseKey = (members: readonly MemberSecurity[]): boolean =>
     members.every((member) => usesKey(member, key));
@@ -175,8 +181,8 @@ async function printKeyStatus(
   );
   const anyReplied = members.some(({ security }) => security !== null);
   const users =
-    anyReplied && key.previous !== null ? await usersIfKnown(context, file, target) : null;
-  print(context.printer, file, members, users);
+    anyReplied && key.previous !== null ? await tryReadAffectedUsers(context, file, target) : null;
+  printKeyReport(context.printer, file, members, users);
   if (mustWait && !allUseKey(members)) {
     const waited = formatDuration(context.options.timeoutMs);
     throw new CommandError("checkFailed", `not every member uses ${file.path} after ${waited}`);
@@ -184,7 +190,7 @@ async function printKeyStatus(
   if (!anyReplied) throw new CommandError("unreachable", "no node answers with this key");
 }
 
-function print(
+function printKeyReport(
   printer: Printer,
   file: KeyFile,
   members: readonly MemberSecurity[] | null,
@@ -196,12 +202,17 @@ function print(
   if (key.previous !== null) printer.line(authorityLine(key.previous, "is still trusted"));
   if (members !== null) printer.table(membersTable(members, key), "readable");
   for (const line of users === null ? [] : describeUsers(users)) printer.line(line);
-  printSteps(printer, members === null ? [TARGET_HINT] : nextSteps(file, members, users));
+  printNextSteps(
+    printer,
+    members === null ? [SPECIFY_CLUSTER_HINT] : nextSteps(file, members, users),
+  );
   printer.document("KeyStatus", {
     ...keyFields(file),
     members:
-      members?.map((member) => ({ ...memberFields(member), usesFile: usesKey(member, key) })) ??
-      null,
+      members?.map((member) => ({
+        ...memberSecurityJsonFields(member),
+        usesFile: usesKey(member, key),
+      })) ?? null,
     users,
   });
 }
@@ -216,9 +227,9 @@ function membersTable(members: readonly MemberSecurity[], key: ClusterKey): Tabl
     columns: ["NODE", "TLS", "SIGNER", "TRUSTS", "KEY"].map((heading) => ({ heading })),
     rows: members.map((member) => {
       const { id, security, problem } = member;
-      const state = problem ?? (usesKey(member, key) ? "this file" : "another file");
+      const keyCell = problem ?? (usesKey(member, key) ? "this file" : "another file");
       const trusted = security?.trusted.join(",") ?? "-";
-      return [id, security?.mode ?? "-", security?.signer ?? "-", trusted, state];
+      return [id, security?.mode ?? "-", security?.signer ?? "-", trusted, keyCell];
     }),
   };
 }
@@ -249,7 +260,7 @@ function nextSteps(
   if (members.some(({ security }) => security?.mode === "optional")) {
     return [`quorate secure${commandArgument === "" ? "" : ` --credentials${commandArgument}`}`];
   }
-  const expiresSoon = key.signer.expiresAtMs - Date.now() < ROTATE_WITHIN_MS;
+  const expiresSoon = key.signer.expiresAtMs - Date.now() < ROTATE_BEFORE_EXPIRY_MS;
   return expiresSoon ? [`quorate key rotate${commandArgument}`] : [];
 }
 

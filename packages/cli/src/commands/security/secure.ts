@@ -2,9 +2,9 @@ import type { AccessInfo } from "@quorate/wire";
 
 import {
   pollMemberSecurity,
-  memberFields,
+  memberSecurityJsonFields,
   type MemberSecurity,
-  printSteps,
+  printNextSteps,
 } from "../../cluster-key/member-security.ts";
 import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
@@ -35,18 +35,18 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   const target = targetWithTls(context);
   const members = await pollMemberSecurity(context, target, () => true);
   const anyReplied = members.some(({ security }) => security !== null);
-  const isReady = anyReplied && (force || findBlockers(members).length === 0);
+  const canRequireTls = anyReplied && (force || findBlockers(members).length === 0);
   // The query for the access settings goes to the leader over TLS. If the cluster is not ready for
   // TLS, the leader may have no certificate, and the query would fail. So in that case, send it
   // only if a member reports that TLS is already required.
   const mayAlreadyRequireTls = members.some(({ security }) => security?.mode === "required");
-  const access =
-    isReady || mayAlreadyRequireTls
+  const accessSettings =
+    canRequireTls || mayAlreadyRequireTls
       ? await sendRequestTo(context, target, { isWrite: false }, (client) => client.auth.info())
       : null;
-  const wasTlsRequired = access?.isTlsRequired === true;
+  const wasTlsRequired = accessSettings?.isTlsRequired === true;
   if (!wasTlsRequired) printMembers(printer, members);
-  const isChanged = !wasTlsRequired && isReady && !dryRun;
+  const isChanged = !wasTlsRequired && canRequireTls && !dryRun;
   if (isChanged) {
     const change = [{ kind: "requireTls" }] as const;
     await sendRequestTo(context, target, { isWrite: true }, (client) =>
@@ -56,10 +56,15 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   printer.document("SecureResult", {
     isTlsRequired: wasTlsRequired || isChanged,
     isChanged,
-    members: members.map((member) => ({ ...memberFields(member), ...plaintextFields(member) })),
+    members: members.map((member) => ({
+      ...memberSecurityJsonFields(member),
+      ...plaintextFields(member),
+    })),
   });
-  if (access === null || !(wasTlsRequired || isReady)) throw lockoutError(members, anyReplied);
-  printOutcome(printer, access, isChanged);
+  if (accessSettings === null || !(wasTlsRequired || canRequireTls)) {
+    throw lockoutError(members, anyReplied);
+  }
+  printOutcome(printer, accessSettings, isChanged);
 }
 
 /**
@@ -87,7 +92,7 @@ function printOutcome(printer: Printer, accessBefore: AccessInfo, isChanged: boo
   );
   if (accessBefore.isAuthEnabled) return;
   printer.line("Until authentication is enabled, anyone who connects with TLS may do everything.");
-  printSteps(printer, ["quorate user list", "quorate auth enable"]);
+  printNextSteps(printer, ["quorate user list", "quorate auth enable"]);
 }
 
 function plaintextFields({ security }: MemberSecurity): Record<string, JsonValue> {
@@ -96,19 +101,19 @@ function plaintextFields({ security }: MemberSecurity): Record<string, JsonValue
   return { plaintextClients: clients, plaintextClientCount, plaintextPeers };
 }
 
-function lacksKey({ security }: MemberSecurity): boolean {
+function lacksTls({ security }: MemberSecurity): boolean {
   return (security?.mode ?? "plaintext") === "plaintext";
 }
 
-function plaintextCount(members: readonly MemberSecurity[]): number {
+function countPlaintextClients(members: readonly MemberSecurity[]): number {
   return members.reduce((sum, { security }) => sum + (security?.plaintextClientCount ?? 0), 0);
 }
 
 function findBlockers(members: readonly MemberSecurity[]): string[] {
-  const idsWithoutKey = members.filter(lacksKey).map(({ id }) => id);
-  const count = plaintextCount(members);
+  const idsWithoutTls = members.filter(lacksTls).map(({ id }) => id);
+  const count = countPlaintextClients(members);
   return [
-    ...(idsWithoutKey.length === 0 ? [] : [`${idsWithoutKey.join(", ")} did not answer with TLS`]),
+    ...(idsWithoutTls.length === 0 ? [] : [`${idsWithoutTls.join(", ")} did not answer with TLS`]),
     ...(count === 0
       ? []
       : [`${count} client ${count === 1 ? "connection is" : "connections are"} plaintext`]),
@@ -120,8 +125,8 @@ function lockoutError(members: readonly MemberSecurity[], anyReplied: boolean): 
   return new CommandError("checkFailed", "nothing was changed: TLS would lock someone out", {
     why: findBlockers(members),
     try: [
-      ...(members.some(lacksKey) ? ["start every member with --cluster-key"] : []),
-      ...(plaintextCount(members) > 0 ? [clientRemedy] : []),
+      ...(members.some(lacksTls) ? ["start every member with --cluster-key"] : []),
+      ...(countPlaintextClients(members) > 0 ? [clientRemedy] : []),
       ...(anyReplied ? ["add --force"] : []),
     ],
   });
@@ -130,7 +135,7 @@ function lockoutError(members: readonly MemberSecurity[], anyReplied: boolean): 
 function printMembers(printer: Printer, members: readonly MemberSecurity[]): void {
   for (const member of members) {
     const { id, security, problem } = member;
-    printer.line(`${id} ${problem ?? (lacksKey(member) ? "has no certificate" : "accepts TLS")}`);
+    printer.line(`${id} ${problem ?? (lacksTls(member) ? "has no certificate" : "accepts TLS")}`);
     const { plaintextClients = [], plaintextClientCount = 0, plaintextPeers = [] } = security ?? {};
     for (const { name, address } of plaintextClients) {
       printer.line(`  plaintext client ${name} at ${address}`);

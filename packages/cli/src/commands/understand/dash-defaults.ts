@@ -13,7 +13,7 @@ export function dashDefaults({ printer, options, environment }: CommandContext):
     endpoints: [],
     clusterName: "",
     localActions: null,
-    hint: (text) => printer.hints.rewrite(text),
+    rewriteHint: (text) => printer.hints.rewrite(text),
     once: false,
     plain: false,
     ascii: false,

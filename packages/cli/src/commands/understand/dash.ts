@@ -19,14 +19,14 @@ import { type ClusterLock, lockCluster } from "../../local-cluster/folders/clust
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import { readStartProgress } from "../../local-cluster/processes/start-progress.ts";
 import { loadReplay } from "../../recording/load-replay.ts";
-import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { requireMonitorPermission } from "../../cluster/observation/require-monitor.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { dashDefaults } from "./dash-defaults.ts";
-import { checkOutputs } from "./recording-run.ts";
+import { checkOutputPaths } from "./recording-run.ts";
 import { LOCK_TIMEOUT_MS } from "../../target/local-nodes.ts";
 import type { Target } from "../../cluster/target.ts";
 import type { StatusMessage } from "../../dash/controls/ui-state.ts";
-import { accessFlags } from "../global-options.ts";
+import { credentialFlags } from "../global-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -85,7 +85,7 @@ async function tryAction(
   }
 }
 
-function notRunning(id: NodeId): CommandError {
+function notRunningError(id: NodeId): CommandError {
   return new CommandError("failed", `${id} is not running`, { try: [`quorate start ${id}`] });
 }
 
@@ -108,7 +108,7 @@ async function withLock<T>(
   }
 }
 
-async function launch(
+async function launchAndReleaseLock(
   cluster: LocalCluster,
   id: NodeId,
   clusterLock: ClusterLock,
@@ -122,7 +122,7 @@ async function launch(
 
 function sendSignal(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGCONT"): number {
   const nodeProcess = cluster.signal(id, signal);
-  if (nodeProcess === null) throw notRunning(id);
+  if (nodeProcess === null) throw notRunningError(id);
   return nodeProcess.pid;
 }
 
@@ -145,16 +145,18 @@ export function createLocalActions(
     kill: (id) =>
       attempt(async () => {
         const nodeProcess = await cluster.kill(id, ACTION_SOURCE);
-        if (nodeProcess === null) throw notRunning(id);
+        if (nodeProcess === null) throw notRunningError(id);
         return nodeProcess.pid;
       }),
     start: (id) =>
-      attempt(() => withLock(cluster, (clusterLock) => launch(cluster, id, clusterLock))),
+      attempt(() =>
+        withLock(cluster, (clusterLock) => launchAndReleaseLock(cluster, id, clusterLock)),
+      ),
     restart: (id) =>
       attempt(() =>
         withLock(cluster, async (clusterLock) => {
           await cluster.stop(id, null, ACTION_SOURCE);
-          return await launch(cluster, id, clusterLock);
+          return await launchAndReleaseLock(cluster, id, clusterLock);
         }),
       ),
     pause: (id) => attempt(() => Promise.resolve(sendSignal(cluster, id, "SIGSTOP"))),
@@ -164,16 +166,16 @@ export function createLocalActions(
 
 async function liveOptions(context: CommandContext, base: DashOptions): Promise<DashOptions> {
   const target = resolveTarget(context);
-  await requireMonitor(target, "dash");
+  await requireMonitorPermission(target, "dash");
   const { cluster } = target;
   const showsGreeting = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
   return {
     ...base,
     endpoints: cluster?.nodes().map((node) => node.address) ?? target.endpoints,
     clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
-    localActions: cluster === null ? null : createLocalActions(cluster, base.hint),
-    runCommand: (words, endpoints = target.endpoints) =>
-      runShortcutCommand(context, { ...target, endpoints }, words),
+    localActions: cluster === null ? null : createLocalActions(cluster, base.rewriteHint),
+    runCommand: (commandArgs, endpoints = target.endpoints) =>
+      runShortcutCommand(context, { ...target, endpoints }, commandArgs),
     ...(showsGreeting
       ? { greeting: "New here? T shows a failover, a split brain and a repair" }
       : {}),
@@ -182,17 +184,17 @@ async function liveOptions(context: CommandContext, base: DashOptions): Promise<
 
 async function resolveDashOptions(
   context: CommandContext,
-  { svg, replay: file, at, ...flags }: DashFlags,
+  { svg, replay: replayFile, at, ...flags }: DashFlags,
 ): Promise<DashOptions> {
   let base: DashOptions = { ...dashDefaults(context), ...flags };
   if (flags.explain !== undefined) base = { ...base, once: true };
-  if (flags.animate && (svg === undefined || file === undefined)) {
+  if (flags.animate && (svg === undefined || replayFile === undefined)) {
     throw new CommandError("usage", "--animate requires --replay and --svg", {
       try: ["quorate dash --replay run.jsonl --svg failover.svg --animate"],
     });
   }
   if (svg !== undefined) {
-    checkOutputs([svg], /\.svg$/iu.test(svg), file);
+    checkOutputPaths([svg], /\.svg$/iu.test(svg), replayFile);
     const savePicture = (picture: string): void => {
       withFileErrors(svg, "written", () => writePrivateFile(toFsPath(svg), picture));
       context.printer.line(`✓ Wrote ${svg}.`);
@@ -204,15 +206,15 @@ async function resolveDashOptions(
       onProgress: (text) => context.printer.progress(text),
     };
   }
-  if (file === undefined) {
+  if (replayFile === undefined) {
     if (at === undefined) return await liveOptions(context, base);
     throw new CommandError("usage", "--at requires --replay", {
       try: ["quorate dash --replay run.jsonl --at 40s"],
     });
   }
-  const input = await openInput(context, file);
+  const input = await openInput(context, replayFile);
   const replay = await context.printer.progressDuring("reading the recording", () =>
-    loadReplay(input, file, at ?? (base.once ? Infinity : 0)),
+    loadReplay(input, replayFile, at ?? (base.once ? Infinity : 0)),
   );
   return { ...base, replay, clusterName: replay.clusterName };
 }
@@ -261,22 +263,22 @@ export function addDashCommand({ program, runAction }: CommandLine): void {
  * locks and messages as when typed.
  */
 export function runShortcutCommand(
-  { script, environment, options, password }: CommandContext,
+  { scriptPath, environment, options, password }: CommandContext,
   { cluster, endpoints }: Pick<Target, "cluster" | "endpoints">,
-  words: readonly string[],
+  commandArgs: readonly string[],
 ): Promise<StatusMessage> {
   const targetFlags =
     cluster === null ? ["--endpoints", endpoints.join(",")] : ["--name", cluster.name];
   const args = [
     ...process.execArgv,
-    script,
+    scriptPath,
     ...targetFlags,
-    ...accessFlags(options),
+    ...credentialFlags(options),
     "-o",
     "simple",
     "--timeout",
     `${options.timeoutMs}ms`,
-    ...words,
+    ...commandArgs,
   ];
   const env = password === null ? environment : { ...environment, QUORATE_PASSWORD: password() };
   return new Promise((resolve) => {
@@ -296,7 +298,7 @@ export function runShortcutCommand(
  * user can read the error.
  */
 async function takeTour({
-  script,
+  scriptPath,
   environment,
   options,
   stdin,
@@ -306,7 +308,7 @@ async function takeTour({
   const interrupted = new AbortController();
   const onInterrupt = (): void => interrupted.abort();
   process.on("SIGINT", onInterrupt);
-  const args = [...process.execArgv, script, "tour", ...(options.color ? [] : ["--no-color"])];
+  const args = [...process.execArgv, scriptPath, "tour", ...(options.color ? [] : ["--no-color"])];
   const { status } = spawnSync(process.execPath, args, { env: environment, stdio: "inherit" });
   if (status !== 0) {
     printer.line("Press Enter to return to your cluster.");

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
 import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/client/lib";
 
-import { connectToObserved } from "../../cluster/observation/balanced-endpoint.ts";
+import { reconnectToObservedNodes } from "../../cluster/observation/balanced-endpoint.ts";
 import { connect } from "../../connection/connect.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -10,7 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { roundTripBetween, statusOf } from "../../cluster/health/node-health.ts";
 import { pastEvents } from "../../cluster/events/past-events.ts";
-import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { requireMonitorPermission } from "../../cluster/observation/require-monitor.ts";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeSecurity } from "../../cluster/health/security-report.ts";
 import { currentSecurity } from "../../cluster/reports/security-lines.ts";
@@ -39,7 +39,7 @@ const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "C
  * Resolves with null if the request fails. For example, a node of version 0.1 rejects measurement
  * requests.
  */
-function orNull<T>(request: Promise<T>): Promise<T | null> {
+function nullOnRequestError<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
     if (error instanceof RequestError) return null;
     throw error;
@@ -71,11 +71,11 @@ async function causeSyncs({ printer }: CommandContext, client: QuorateClient): P
  * Measures the node's clock offset. Keeps the reading with the shortest round trip, which has the
  * smallest error.
  */
-async function readClock(node: NodeInspector): Promise<NodeTiming["clock"]> {
+async function measureClockOffset(node: NodeInspector): Promise<NodeTiming["clock"]> {
   let best: NodeTiming["clock"] = null;
   for (let reading = 0; reading < CLOCK_READINGS; reading += 1) {
     const sentMs = Date.now();
-    const reply = await orNull(node.measure(0));
+    const reply = await nullOnRequestError(node.measure(0));
     if (reply === null) break;
     const halfTripMs = (Date.now() - sentMs) / 2;
     const errorMs = halfTripMs + CLOCK_RESOLUTION_MS;
@@ -86,16 +86,16 @@ async function readClock(node: NodeInspector): Promise<NodeTiming["clock"]> {
   return best;
 }
 
-async function measure(
+async function measureNode(
   client: QuorateClient,
   address: string,
   initialStatus: NodeStatus,
   allStatuses: readonly NodeStatus[],
 ): Promise<NodeTiming> {
   const node = client.inspect(address);
-  const measured = await orNull(node.measure(MEASURE_MS));
-  const clock = await readClock(node);
-  const status = (await orNull(client.status(address))) ?? initialStatus;
+  const measured = await nullOnRequestError(node.measure(MEASURE_MS));
+  const clock = await measureClockOffset(node);
+  const status = (await nullOnRequestError(client.status(address))) ?? initialStatus;
   const roundTripsMs = allStatuses.flatMap(
     (peer) => roundTripBetween(status, peer.nodeId, peer) ?? [],
   );
@@ -145,43 +145,46 @@ function checkSecurity(
     text,
     advice: remedy,
   }));
-  const mode = { name: "security", text: describeSecurity(security), advice: null };
-  return security.mode === "required" && security.isAuthEnabled ? [mode, ...warnings] : warnings;
+  const securityModeCheck = { name: "security", text: describeSecurity(security), advice: null };
+  return security.mode === "required" && security.isAuthEnabled
+    ? [securityModeCheck, ...warnings]
+    : warnings;
 }
 
 async function doctor(context: CommandContext): Promise<number> {
   const { printer, options } = context;
   const { report, target } = await observeTarget(context);
-  await requireMonitor(target, "doctor");
+  await requireMonitorPermission(target, "doctor");
   await using client = connect({
     endpoints: [...target.endpoints],
     timeoutMs: MEASURE_MS + options.timeoutMs,
     clientName: "quorate-doctor",
     sessions: false,
   });
-  await connectToObserved(client, report.nodes);
+  await reconnectToObservedNodes(client, report.nodes);
   printer.progress(`measuring for ${formatDuration(MEASURE_MS)}`);
   const measuring = report.nodes.flatMap((node) => {
     const status = statusOf(node);
-    return status === null ? [] : measure(client, node.address, status, statusesIn(report));
+    return status === null ? [] : measureNode(client, node.address, status, statusesIn(report));
   });
   const [nodes] = await Promise.all([Promise.all(measuring), causeSyncs(context, client)]);
-  const faults = findQuorumRisks(report).map(({ code, text, remedy }) => ({
+  const quorumRisks = findQuorumRisks(report).map(({ code, text, remedy }) => ({
     name: code,
     text,
     advice: remedy,
   }));
-  const checks = [...faults, ...checkTiming(nodes), ...checkSecurity(report)];
+  const checks = [...quorumRisks, ...checkTiming(nodes), ...checkSecurity(report)];
   printer.table(
     { columns: HEADINGS.map((heading) => ({ heading })), rows: nodes.map(timingRow) },
     "readable",
   );
   for (const check of checks) {
     const { text, advice } = check;
-    const sign = "isSkipped" in check ? printer.paint("dim", "-") : printer.paint("good", "✓");
+    const statusSymbol =
+      "isSkipped" in check ? printer.paint("dim", "-") : printer.paint("good", "✓");
     printer.line(
       advice === null
-        ? `${sign} ${text}`
+        ? `${statusSymbol} ${text}`
         : `${printer.paint("warning", "!")} ${text}\n  do: ${printer.hints.rewrite(advice)}`,
     );
   }

@@ -3,10 +3,10 @@
  * tour is the introductory story, and the course is a menu of stories to pick from.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { runDash, runScreen, whyPlain } from "../../dash/index.ts";
+import { runDash, runScreen, plainOutputReason } from "../../dash/index.ts";
 import type { Caption } from "../../dash/story/caption.ts";
 import { CourseMenu } from "../../dash/story/course-menu.ts";
-import { STORY_SCREEN_MIN, StoryPlayer } from "../../dash/story/story-player.ts";
+import { STORY_MIN_SCREEN_SIZE, StoryPlayer } from "../../dash/story/story-player.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { Daemons } from "../../lab/daemons.ts";
 import { FilmEditor } from "../../lab/film/film-editor.ts";
@@ -14,7 +14,7 @@ import { RecordingStoryRunner } from "../../lab/film/recording-story-runner.ts";
 import { createLabActions } from "../../lab/local-actions.ts";
 import type { Story } from "../../lab/story-runner.ts";
 import { COURSE } from "../../lab/stories/index.ts";
-import { leadersIn } from "../../lab/stories/shared-steps.ts";
+import { formatLeaderIds } from "../../lab/stories/shared-steps.ts";
 import { slowTour, thingsToTry } from "../../lab/stories/slow-tour.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { dashDefaults } from "./dash-defaults.ts";
@@ -30,12 +30,12 @@ const NODE_EXIT_WAIT_MS = 200;
 type PlaybackResult = "finished" | "left" | number | CommandError;
 
 export function supportsFullScreen(context: CommandContext): boolean {
-  return whyPlain(dashDefaults(context)) === null;
+  return plainOutputReason(dashDefaults(context)) === null;
 }
 
 export function fitsScreen(): boolean {
   const { columns, rows } = process.stdout;
-  return columns >= STORY_SCREEN_MIN.columns && rows >= STORY_SCREEN_MIN.rows;
+  return columns >= STORY_MIN_SCREEN_SIZE.columns && rows >= STORY_MIN_SCREEN_SIZE.rows;
 }
 
 export async function playStory(
@@ -139,8 +139,10 @@ async function playOnce(
   if (failure !== null) return failure;
   if (story !== slowTour || outcome === "left") return outcome;
   return await openLiveDash(context, story, daemons, {
-    title: options.hint("The cluster is yours. Three things to try, then the course: quorate lab"),
-    texts: thingsToTry(daemons.ids, leadersIn(runner.nodes)),
+    title: options.rewriteHint(
+      "The cluster is yours. Three things to try, then the course: quorate lab",
+    ),
+    texts: thingsToTry(daemons.ids, formatLeaderIds(runner.nodes)),
   });
 }
 
@@ -171,13 +173,15 @@ async function openLiveDash(
     readOnly: false,
     // add-node and remove-node are refused: they need the state folder that `quorate up` creates,
     // and this temporary cluster has none.
-    runCommand: async (words) =>
-      words[0] === "add-node" || words[0] === "remove-node"
+    runCommand: async (commandArgs) =>
+      commandArgs[0] === "add-node" || commandArgs[0] === "remove-node"
         ? {
             severity: "warning",
-            text: defaults.hint(`this cluster keeps its nodes; try: ${SLOW_CLUSTER_COMMAND}`),
+            text: defaults.rewriteHint(
+              `this cluster keeps its nodes; try: ${SLOW_CLUSTER_COMMAND}`,
+            ),
           }
-        : await runShortcutCommand(context, { cluster: null, endpoints }, words),
+        : await runShortcutCommand(context, { cluster: null, endpoints }, commandArgs),
   });
   return outcome === 0 ? "left" : outcome;
 }

@@ -29,7 +29,7 @@ interface RunFlags {
   readonly dash: boolean;
 }
 
-function list({ printer }: CommandContext): void {
+function listStories({ printer }: CommandContext): void {
   printer.table({
     columns: [{ heading: "STORY" }, { heading: "WHAT HAPPENS" }],
     rows: STORIES.map(({ name, title }) => [name, title]),
@@ -79,7 +79,7 @@ async function runStories(
   pace: Pace,
 ): Promise<void> {
   const { printer } = context;
-  const signal = context.interrupts.claim();
+  const signal = context.interrupts.enableGracefulStop();
   using terminal = new TerminalNarrator(context, pace, signal);
   const results = [];
   for (const story of stories) {
@@ -114,7 +114,7 @@ async function runStories(
   }
 }
 
-async function run(
+async function handleRunCommand(
   context: CommandContext,
   names: readonly string[],
   flags: RunFlags,
@@ -207,7 +207,7 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
     .command("list")
     .allowExcessArguments(false)
     .summary("list the stories")
-    .action(() => runAction(list));
+    .action(() => runAction(listStories));
   lab
     .command("run [stories...]")
     .summary("run one or more stories")
@@ -215,7 +215,7 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
     .option("--step", "wait for Enter after each step", false)
     .option("--dash", "fail unless the story can play in the live view", false)
     .action((names: string[], flags: RunFlags) =>
-      runAction((context) => run(context, names, flags)),
+      runAction((context) => handleRunCommand(context, names, flags)),
     );
 }
 
@@ -225,7 +225,7 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
  */
 type Pace = "fast" | "reading" | "step";
 
-const COLUMNS = 79;
+const WRAP_COLUMNS = 79;
 const TONES: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
   title: "strong",
   legend: "dim",
@@ -234,7 +234,7 @@ const TONES: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
 };
 
 /** How long each pause lasts at the `reading` pace. */
-const READING_MS = 20_000;
+const READING_PAUSE_MS = 20_000;
 
 /** Prints a story as it is played. */
 class TerminalNarrator implements NarrationSink {
@@ -259,7 +259,10 @@ class TerminalNarrator implements NarrationSink {
     const { kind } = passage;
     const tone = TONES[kind];
     if (kind !== "quote" && kind !== "check") printer.line("");
-    for (const line of passageLines({ kind, text: printer.hints.rewrite(passage.text) }, COLUMNS)) {
+    for (const line of passageLines(
+      { kind, text: printer.hints.rewrite(passage.text) },
+      WRAP_COLUMNS,
+    )) {
       printer.line(tone === undefined ? line : printer.paint(tone, line));
     }
   }
@@ -271,14 +274,14 @@ class TerminalNarrator implements NarrationSink {
     printer.line(
       printer.paint(
         "dim",
-        `  Press Enter to continue${isTimed ? ` (or wait ${READING_MS / 1000} s)` : ""}, Ctrl-C to quit.`,
+        `  Press Enter to continue${isTimed ? ` (or wait ${READING_PAUSE_MS / 1000} s)` : ""}, Ctrl-C to quit.`,
       ),
     );
     this.#signal.throwIfAborted();
     this.#pendingEnter ??= this.#lines.next().then(() => (this.#pendingEnter = null));
     const cleanup = new AbortController();
     const { signal } = cleanup;
-    const readingDelay = isTimed ? [sleep(READING_MS, null, { signal })] : [];
+    const readingDelay = isTimed ? [sleep(READING_PAUSE_MS, null, { signal })] : [];
     await Promise.race([
       this.#pendingEnter,
       once(this.#signal, "abort", { signal }),

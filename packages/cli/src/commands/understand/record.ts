@@ -6,7 +6,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { runLabProgram } from "../../process/lab-program.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { checkOutputs, recordTo, withScratchFile } from "./recording-run.ts";
+import { checkOutputPaths, recordTo, withTemporaryRecordingPath } from "./recording-run.ts";
 
 const EXAMPLES = `
 Examples:
@@ -47,12 +47,12 @@ function tracePathOf(testPath: string): string {
 
 async function exportTest(
   { printer }: CommandContext,
-  recording: string,
+  recordingPath: string,
   file: string,
 ): Promise<JsonValue> {
   const trace = tracePathOf(file);
   printer.progress("replaying the traces");
-  const result = await runLabProgram<ReplayResult>("export-test", recording, file, trace);
+  const result = await runLabProgram<ReplayResult>("export-test", recordingPath, file, trace);
   printer.line(
     `✓ Wrote ${file} and ${trace}: ${result.inputs} inputs.   Run: node --test ${quoteForShell(file)}`,
   );
@@ -74,13 +74,13 @@ async function exportTest(
 async function recordLive(
   context: CommandContext,
   path: string,
-  { file, for: forMs }: RecordFlags,
+  { file, for: durationMs }: RecordFlags,
 ): Promise<JsonValue> {
   const { printer } = context;
   const stats = await recordTo(
     context,
     path,
-    forMs ?? (file === undefined ? TRACE_ONLY_DURATION_MS : null),
+    durationMs ?? (file === undefined ? TRACE_ONLY_DURATION_MS : null),
   );
   if (stats.gaps > 0) {
     printer.note(
@@ -88,20 +88,20 @@ async function recordLive(
     );
   }
   if (file === undefined) return null;
-  const replay = `${printer.hints.rewrite("quorate dash --replay")} ${quoteForShell(file)}`;
+  const replayCommand = `${printer.hints.rewrite("quorate dash --replay")} ${quoteForShell(file)}`;
   printer.line(
-    `✓ Recorded ${formatDuration(stats.tookMs)} with ${stats.events} events (${formatBytes(stats.bytes, "decimal")}).   Watch: ${replay}`,
+    `✓ Recorded ${formatDuration(stats.tookMs)} with ${stats.events} events (${formatBytes(stats.bytes, "decimal")}).   Watch: ${replayCommand}`,
   );
   return { file, ...stats };
 }
 
-function checkFlags({ file, from, asTest, for: forMs }: RecordFlags): void {
+function checkFlags({ file, from, asTest, for: durationMs }: RecordFlags): void {
   if (file === undefined && asTest === undefined) {
     throw new CommandError("usage", "record needs an output file or --as-test", {
       try: ["quorate record -o run.jsonl", "quorate record --as-test"],
     });
   }
-  if (from !== undefined && (file ?? forMs) !== undefined) {
+  if (from !== undefined && (file ?? durationMs) !== undefined) {
     throw new CommandError(
       "usage",
       "--from works only with --as-test, not with -o, --file or --for",
@@ -118,7 +118,7 @@ async function record(
   const { file, from, asTest, force } = flags;
   const testPath = asTest === true ? "incident.test.mjs" : asTest;
   const testFiles = testPath === undefined ? [] : [testPath, tracePathOf(testPath)];
-  checkOutputs(file === undefined ? testFiles : [file, ...testFiles], force, from);
+  checkOutputPaths(file === undefined ? testFiles : [file, ...testFiles], force, from);
   const path = from ?? file ?? scratchPath;
   const recording = from === undefined ? await recordLive(context, path, flags) : null;
   const test = testPath === undefined ? null : await exportTest(context, path, testPath);
@@ -138,7 +138,7 @@ export function addRecordCommand({ program, runAction }: CommandLine): void {
     .addHelpText("after", EXAMPLES)
     .action((flags: RecordFlags) =>
       runAction((context) =>
-        withScratchFile(context, (scratchPath) => record(context, flags, scratchPath)),
+        withTemporaryRecordingPath(context, (scratchPath) => record(context, flags, scratchPath)),
       ),
     );
 }

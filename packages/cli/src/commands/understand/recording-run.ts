@@ -4,14 +4,14 @@ import { dirname, join, resolve } from "node:path";
 import { formatBytes } from "@quorate/wire/text";
 
 import type { CommandContext } from "../../input/context.ts";
-import { streamClient } from "../../dash-state/stream.ts";
+import { createStreamClient } from "../../dash-state/stream.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { toFsPath, withHome } from "../../input/input-file.ts";
+import { toFsPath, expandTilde } from "../../input/input-file.ts";
 import { withFileErrors } from "../../shell/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { relayEndpoint } from "../../cluster/health/node-health.ts";
-import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { requireMonitorPermission } from "../../cluster/observation/require-monitor.ts";
 import { Recorder } from "../../recording/recorder.ts";
 import { observeTarget } from "../../target/observed-cluster.ts";
 
@@ -22,13 +22,13 @@ export async function recordTo(
   durationMs: number | null,
 ): Promise<Record<"tookMs" | "bytes" | "events" | "gaps", number>> {
   const { target, report } = await observeTarget(context);
-  await requireMonitor(target, "record");
-  await using client = streamClient(target.endpoints);
+  await requireMonitorPermission(target, "record");
+  await using client = createStreamClient(target.endpoints);
   using recorder = new Recorder(client, path);
   const beganMs = performance.now();
   const timeout = new AbortController();
   const timer = durationMs === null ? undefined : setTimeout(() => timeout.abort(), durationMs);
-  const stopSignal = AbortSignal.any([context.interrupts.claim(), timeout.signal]);
+  const stopSignal = AbortSignal.any([context.interrupts.enableGracefulStop(), timeout.signal]);
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(
     () =>
@@ -49,7 +49,7 @@ export async function recordTo(
 }
 
 /** Runs `work` with a temporary path for a recording, which is kept only if `work` fails. */
-export async function withScratchFile(
+export async function withTemporaryRecordingPath(
   { printer }: CommandContext,
   work: (path: string) => Promise<void>,
 ): Promise<void> {
@@ -68,15 +68,15 @@ export async function withScratchFile(
 
 /**
  * Validates output paths. An existing file may be a recording that cannot be made again, so it is
- * overwritten only with `force`. The file `input` is never overwritten.
+ * overwritten only with `force`. The file `inputPath` is never overwritten.
  */
-export function checkOutputs(
+export function checkOutputPaths(
   paths: readonly string[],
   force: boolean,
-  input: string | undefined,
+  inputPath: string | undefined,
 ): void {
-  const resolvedPaths = [...paths, ...(input === undefined ? [] : [input])].map((path) =>
-    resolve(withHome(path)),
+  const resolvedPaths = [...paths, ...(inputPath === undefined ? [] : [inputPath])].map((path) =>
+    resolve(expandTilde(path)),
   );
   if (new Set(resolvedPaths).size < resolvedPaths.length) {
     throw new CommandError("usage", "the same file is named twice");

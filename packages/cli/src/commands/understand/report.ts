@@ -10,7 +10,7 @@ import { writePrivateFile } from "../../shell/private-file.ts";
 import { RecordedEpisodes } from "../../playback/recorded-episodes.ts";
 import { readRecording } from "../../recording/recording-file.ts";
 import { type RunSummary, summarize } from "../../recording/run-summary.ts";
-import { checkOutputs, recordTo, withScratchFile } from "./recording-run.ts";
+import { checkOutputPaths, recordTo, withTemporaryRecordingPath } from "./recording-run.ts";
 import { CLUSTER_SUBJECT } from "../../dash-state/event-feed.ts";
 import type { ClusterMoment } from "../../dash-state/moments.ts";
 import { selectView } from "../../dash-state/select.ts";
@@ -42,7 +42,7 @@ interface ReportFlags {
   readonly at?: readonly number[];
 }
 
-async function report(
+async function writeReport(
   context: CommandContext,
   file: string,
   flags: ReportFlags,
@@ -59,16 +59,20 @@ async function report(
       },
     );
   }
-  checkOutputs([file], true, flags.from);
-  const path = flags.from ?? scratchPath;
-  if (flags.from === undefined) await recordTo(context, path, flags.for);
+  checkOutputPaths([file], true, flags.from);
+  const recordingPath = flags.from ?? scratchPath;
+  if (flags.from === undefined) await recordTo(context, recordingPath, flags.for);
   context.printer.progress("reading the recording");
-  const recorded = new RecordedEpisodes();
-  const recording = readRecording(await openInput(context, path), path, recorded);
+  const recordedEpisodes = new RecordedEpisodes();
+  const recording = readRecording(
+    await openInput(context, recordingPath),
+    recordingPath,
+    recordedEpisodes,
+  );
   const run = await summarize(recording, flags.at ?? []);
-  const writeEpisode = await recorded.find("write", Infinity);
+  const writeEpisode = await recordedEpisodes.find("write", Infinity);
   const episodes = [
-    ...recorded.elections,
+    ...recordedEpisodes.elections,
     ...(typeof writeEpisode === "string" ? [] : [writeEpisode]),
   ];
   withFileErrors(file, "written", () =>
@@ -107,7 +111,9 @@ export function addReportCommand({ program, runAction }: CommandLine): void {
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ReportFlags) =>
       runAction((context) =>
-        withScratchFile(context, (scratchPath) => report(context, file, flags, scratchPath)),
+        withTemporaryRecordingPath(context, (scratchPath) =>
+          writeReport(context, file, flags, scratchPath),
+        ),
       ),
     );
 }
@@ -154,9 +160,9 @@ function legend(colours: Readonly<Record<string, string>>): string {
 function faultSection({ faults, finalState }: RunSummary): string {
   if (faults.length === 0) return "";
   const rows = faults.map(({ fromMs, toMs, text }) => {
-    const length =
+    const durationText =
       toMs === finalState.atMs ? "until the end" : `for ${formatDuration(toMs - fromMs)}`;
-    return `<tr><td>${formatDuration(fromMs - finalState.startMs)}</td><td>${length}</td><td>${escapeMarkup(text)}</td></tr>`;
+    return `<tr><td>${formatDuration(fromMs - finalState.startMs)}</td><td>${durationText}</td><td>${escapeMarkup(text)}</td></tr>`;
   });
   return `<h2>Faults: ${faults.length}</h2><table>${rows.join("\n")}</table>`;
 }

@@ -1,10 +1,10 @@
-import { absentHosts } from "../../cluster/health/pending-hosts.ts";
+import { describeNonMemberHosts } from "../../cluster/health/pending-hosts.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { statusOf, relayEndpoint } from "../../cluster/health/node-health.ts";
 import { pastEvents } from "../../cluster/events/past-events.ts";
-import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { requireMonitorPermission } from "../../cluster/observation/require-monitor.ts";
 import {
   type Answer,
   diagnose,
@@ -29,7 +29,7 @@ Changes nothing, and works without a quorum. Fix the causes in the order listed.
 
 async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const { target, report } = await observeTarget(context);
-  await requireMonitor(target, "why");
+  await requireMonitorPermission(target, "why");
   await using client = await createNodeClient({ context, target, report });
   const directlyReachable = report.nodes.filter(
     (node) => statusOf(node) !== null && relayEndpoint(node) === null,
@@ -39,22 +39,22 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   );
   return {
     report,
-    absentHosts: absentHosts(target, report),
+    nonMemberHostNotes: describeNonMemberHosts(target, report),
     events: new Map(await Promise.all(events)),
   };
 }
 
-function print(
+function printAnswer(
   { printer }: CommandContext,
   { isSo: hasProblem, verdict, causes, facts }: Answer,
 ): void {
   const { paint, hints } = printer;
-  const sign = hasProblem
+  const statusIcon = hasProblem
     ? paint("bad", "✗")
     : causes.length > 0
       ? paint("warning", "!")
       : paint("good", "✓");
-  printer.line(`${sign} ${hints.rewrite(verdict)}`);
+  printer.line(`${statusIcon} ${hints.rewrite(verdict)}`);
   for (const [index, { text, remedy }] of causes.entries()) {
     printer.line(`${index + 1}. ${text}.\n   do: ${paint("strong", hints.rewrite(remedy))}`);
   }
@@ -68,20 +68,20 @@ function print(
 }
 
 export function addWhyCommand({ program, runAction }: CommandLine): void {
-  const ask = (question: (evidence: Evidence) => Answer): Promise<void> =>
-    runAction(async (context) => print(context, question(await collectEvidence(context))));
-  const why = program
+  const runDiagnosis = (analyze: (evidence: Evidence) => Answer): Promise<void> =>
+    runAction(async (context) => printAnswer(context, analyze(await collectEvidence(context))));
+  const whyCommand = program
     .command("why")
     .summary("diagnose the cluster, or one problem")
     .description(
       "Diagnoses the cluster, or one problem, from the nodes' status and their recent events.",
     )
     .addHelpText("after", EXAMPLES);
-  why
+  whyCommand
     .command("no-leader")
     .summary("explain why no node wins an election")
-    .action(() => ask(whyNoLeader));
-  why
+    .action(() => runDiagnosis(whyNoLeader));
+  whyCommand
     .command("not-committed")
     .summary("explain why a log entry is not committed")
     .argument(
@@ -89,20 +89,22 @@ export function addWhyCommand({ program, runAction }: CommandLine): void {
       "the entry's log index",
       wholeNumberArgument("index", 1, Number.MAX_SAFE_INTEGER),
     )
-    .action((index: number) => ask((evidence) => whyNotCommitted(evidence, index)));
-  why
+    .action((index: number) => runDiagnosis((evidence) => whyNotCommitted(evidence, index)));
+  whyCommand
     .command("slow")
     .summary("break down the latency of a write")
-    .action(() => ask((evidence) => whySlow(evidence, Date.now())));
-  why
+    .action(() => runDiagnosis((evidence) => whySlow(evidence, Date.now())));
+  whyCommand
     .command("read-only")
     .summary("explain why writes are rejected")
-    .action(() => ask(whyReadOnly));
+    .action(() => runDiagnosis(whyReadOnly));
   // This must come last, or the subcommands above would inherit `allowExcessArguments`.
-  why.allowExcessArguments().action(() => {
-    if (why.args.length === 0) return ask((evidence) => diagnose(evidence, Date.now()));
-    throw new CommandError("usage", `why: there is no topic "${why.args.join(" ")}"`, {
-      why: [`topics: ${why.commands.map((topic) => topic.name()).join(", ")}`],
+  whyCommand.allowExcessArguments().action(() => {
+    if (whyCommand.args.length === 0) {
+      return runDiagnosis((evidence) => diagnose(evidence, Date.now()));
+    }
+    throw new CommandError("usage", `why: there is no topic "${whyCommand.args.join(" ")}"`, {
+      why: [`topics: ${whyCommand.commands.map((topic) => topic.name()).join(", ")}`],
       try: ["quorate why"],
     });
   });

@@ -23,7 +23,7 @@ export type ExitReason = "quit" | "tour";
 export interface DashboardOptions extends TaskOptions {
   readonly clusterName: string;
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
-  readonly hint: (text: string) => string;
+  readonly rewriteHint: (text: string) => string;
   readonly readOnly: boolean;
   /** Whether keyboard input is available. */
   readonly hasKeyboard: boolean;
@@ -39,7 +39,7 @@ export interface DashboardOptions extends TaskOptions {
    * the dashboard, to let the user explore the cluster that it has set up.
    */
   readonly caption?: Caption;
-  readonly traces?: Pick<LiveTraces, "at">;
+  readonly traces?: Pick<LiveTraces, "frameFor">;
   /** Initial text of the status line. */
   readonly greeting?: string;
 }

@@ -1,9 +1,9 @@
 import {
-  checkChangesAllowed,
+  whyChangesDisabled,
   isFaultAction,
   planFault,
   type Permissions,
-  type Plan,
+  type ActionPlan,
 } from "../controls/actions.ts";
 import { initialSides, planCommand } from "../controls/cluster-actions.ts";
 import type { DashboardOptions } from "./dashboard-options.ts";
@@ -39,7 +39,7 @@ import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
 const DRAFT_MAX_LENGTH = 4_096;
 
 /** The number of past cluster states kept for rewinding: about a quarter of an hour under load. */
-const MOMENTS_MAX = 1000;
+const REWIND_STATES_MAX = 1000;
 
 /**
  * The dashboard's state, independent of how it is drawn: the cluster state and the UI state.
@@ -61,7 +61,7 @@ export class Dashboard {
     const text = replay?.warning ?? greeting;
     this.#options = options;
     this.#cluster = replay?.initialMoment.cluster ?? emptyCluster(options.nowMs());
-    this.#rewindBuffer = replay?.rewindBuffer ?? new RewindBuffer(MOMENTS_MAX);
+    this.#rewindBuffer = replay?.rewindBuffer ?? new RewindBuffer(REWIND_STATES_MAX);
     const message = text === undefined ? null : ({ severity: "info", text } as const);
     this.#ui = { ...INITIAL_UI, frozenMoment: replay?.initialMoment ?? null, message };
     const uiStore = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
@@ -106,7 +106,9 @@ export class Dashboard {
     this.#lookups = lookups;
     const keys = this.#ui.page === "keys" ? (lookups.keys ?? []) : [];
     const selectedRecord = keys[rowOfKey(keys, this.#ui.selectedKey)];
-    if (selectedRecord !== undefined) this.#ui = { ...this.#ui, selectedKey: selectedRecord.bytes };
+    if (selectedRecord !== undefined) {
+      this.#ui = { ...this.#ui, selectedKey: selectedRecord.keyBytes };
+    }
     this.#notifyListeners();
   }
 
@@ -114,18 +116,18 @@ export class Dashboard {
    * Advances a slow-motion replay. If the cluster runs in slow mode (`up --slow`), also triggers a
    * redraw so that messages in flight move.
    */
-  animate(passedMs: number, isSlow: boolean): void {
-    this.player.animate(passedMs);
-    if (isSlow && this.#ui.frozenMoment === null && this.#ui.page === "nodes") {
+  animate(elapsedMs: number, isSlowMode: boolean): void {
+    this.player.animate(elapsedMs);
+    if (isSlowMode && this.#ui.frozenMoment === null && this.#ui.page === "nodes") {
       this.#notifyListeners();
     }
   }
 
-  /** Advances a recording by `passedMs`, if it is playing. */
-  advanceRecording(passedMs: number): void {
+  /** Advances a recording by `elapsedMs`, if it is playing. */
+  advanceRecording(elapsedMs: number): void {
     if (!this.#ui.isPlaying) return;
     const { moments } = this.#rewindBuffer;
-    const atMs = this.#shownMoment().atMs + passedMs;
+    const atMs = this.#shownMoment().atMs + elapsedMs;
     const moment = moments[this.#rewindBuffer.indexAt(atMs)] ?? this.#shownMoment();
     const isPlaying = moment !== moments.at(-1);
     this.#setUi({ frozenMoment: isPlaying ? { ...moment, atMs } : moment, isPlaying });
@@ -147,27 +149,27 @@ export class Dashboard {
     const view = selectView(cluster, atMs);
     const selected =
       view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null;
-    const focus = this.#options.hasKeyboard ? selected : null;
+    const focusedNode = this.#options.hasKeyboard ? selected : null;
     return {
       view,
       ui: this.#ui,
       selected,
       lookups: this.#lookups,
-      moment: this.#options.traces?.at(view, focus?.id ?? null) ?? null,
+      moment: this.#options.traces?.frameFor(view, focusedNode?.id ?? null) ?? null,
       caption: this.#options.caption ?? null,
       position: `${this.#rewindBuffer.indexAt(atMs) + 1}/${this.#rewindBuffer.moments.length}`,
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
-      hint: this.#options.hint,
+      hint: this.#options.rewriteHint,
       hasKeyboard: this.#options.hasKeyboard,
     };
   }
 
   /** Handles a key press as Ink reports it. */
   press(input: string, key: PressedKey): void {
-    const special = specialKeyName(input, key);
-    if (special !== null) {
-      this.#pressKey(special);
+    const specialKey = specialKeyName(input, key);
+    if (specialKey !== null) {
+      this.#pressKey(specialKey);
       return;
     }
     for (const character of input) {
@@ -215,7 +217,7 @@ export class Dashboard {
     // generated demo traffic is an exception.
     const stopsDemoLoad = action === "demoLoad" && this.#ui.isLoadRunning;
     const refusal =
-      changesCluster && !stopsDemoLoad ? checkChangesAllowed(this.#permissions()) : null;
+      changesCluster && !stopsDemoLoad ? whyChangesDisabled(this.#permissions()) : null;
     if (refusal !== null) this.#applyPlan({ kind: "refuse", why: refusal });
     else if (isFaultAction(action)) this.#startFault(action);
     else if (isPlaybackAction(action)) this.#controlPlayback(action, name);
@@ -226,16 +228,16 @@ export class Dashboard {
     const model = this.model();
     switch (action) {
       case "write":
-        return this.#setUi({ mode: action, draft: "", message: null });
+        return this.#setUi({ mode: action, typedText: "", message: null });
       case "partition":
-        return this.#setUi({ mode: action, sides: initialSides(model), message: null });
+        return this.#setUi({ mode: action, partitionSides: initialSides(model), message: null });
       case "quit":
         return this.#options.onQuit("quit");
       case "confirm":
         return this.#execute(model.ui.confirmation?.task ?? null);
       case "submit":
-        this.#setUi({ mode: "browse", draft: "" });
-        return void this.tasks.write(model.ui.draft);
+        this.#setUi({ mode: "browse", typedText: "" });
+        return void this.tasks.write(model.ui.typedText);
       case "replayElection":
       case "replayWrite":
         return this.player.replay(
@@ -287,7 +289,7 @@ export class Dashboard {
     );
   }
 
-  #applyPlan(plan: Plan): void {
+  #applyPlan(plan: ActionPlan): void {
     if (plan.kind === "refuse") this.#setUi({ message: { severity: "warning", text: plan.why } });
     else if (plan.kind === "ask") {
       this.#setUi({ mode: "confirm", confirmation: plan, message: null });
@@ -297,14 +299,14 @@ export class Dashboard {
   #execute(task: Task | null): void {
     this.#setUi({ mode: "browse", confirmation: null });
     if (task?.kind === "tour") this.#options.onQuit("tour");
-    else if (task?.kind === "command") this.tasks.enqueueCommand(task.words);
+    else if (task?.kind === "command") this.tasks.enqueueCommand(task.commandArgs);
     else if (task?.kind === "timeOut") void this.tasks.forceElectionTimeout(task);
     else if (task !== null) void this.tasks.runFault(task);
   }
 
   #appendToDraft(character: string): void {
-    if (this.#ui.draft.length < DRAFT_MAX_LENGTH) {
-      this.#setUi({ draft: this.#ui.draft + character });
+    if (this.#ui.typedText.length < DRAFT_MAX_LENGTH) {
+      this.#setUi({ typedText: this.#ui.typedText + character });
     }
   }
 

@@ -39,7 +39,7 @@ export class EntryReader {
     if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
     // Under heavy load, one cell of the log view stands for several entries. Their contents are not
     // shown then, so do not fetch them.
-    if (entriesPerCell(this.#dashboard.model().view.scale, 1) > 1) this.#pause(RETRY_MS);
+    if (entriesPerCell(this.#dashboard.model().view.logScale, 1) > 1) this.#pause(RETRY_MS);
     else void this.#read(report.leader.address, count, status.lastLogIndex);
   }
 

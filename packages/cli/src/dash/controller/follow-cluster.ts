@@ -16,7 +16,7 @@ export function afterRebuild(ui: UiState): UiState {
     scrollAnchor: null,
     selectedKey: null,
     markedMoment: null,
-    sides: new Map(),
+    partitionSides: new Map(),
     isLoadRunning: false,
   };
 }

@@ -1,12 +1,12 @@
 /* Pure handlers for the keyboard shortcuts that change only the view, not the cluster. */
-import { SIDES } from "../controls/cluster-actions.ts";
+import { PARTITION_SIDE_LABELS } from "../controls/cluster-actions.ts";
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";
 import type { RewindBuffer, ClusterMoment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
 import { rowOfChange, rowOfKey } from "../controls/lookups.ts";
 import { HELP_SCROLL_MAX_ROWS } from "../screens/help.ts";
-import { whyNoContents } from "../screens/log-page.ts";
+import { contentsUnavailableReason } from "../screens/log-page.ts";
 import type { ScreenModel } from "../screens/model.ts";
 import { stepBy } from "../controls/playback.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
@@ -23,7 +23,7 @@ export interface KeyPress {
 }
 
 /** Distance and direction of each movement key. */
-const STEPS: Readonly<Record<string, number>> = {
+const STEPS_BY_KEY: Readonly<Record<string, number>> = {
   up: -1,
   k: -1,
   pageup: -10,
@@ -38,12 +38,12 @@ const STEPS: Readonly<Record<string, number>> = {
 export function navigate(action: ViewAction, press: KeyPress): UiChange {
   const { key, model, rewindBuffer, shownMoment } = press;
   const { ui } = model;
-  const steps = STEPS[key] ?? 1;
+  const steps = STEPS_BY_KEY[key] ?? 1;
   switch (action) {
     case "move":
       return move(model, steps);
     case "nextNode":
-      return select(model, model.selected === model.view.rows.at(-1) ? -Infinity : 1);
+      return moveNodeSelection(model, model.selected === model.view.rows.at(-1) ? -Infinity : 1);
     case "page":
       return { page: TABS[Number(key) - 1] ?? "nodes", scrollAnchor: null };
     case "inspect":
@@ -55,27 +55,27 @@ export function navigate(action: ViewAction, press: KeyPress): UiChange {
       return { mode: "help", scrollAnchor: null };
     case "filter":
       return ui.page === "keys"
-        ? { mode: "filter", draft: ui.prefix }
-        : { mode: "filter", page: "events", scrollAnchor: null, draft: ui.filter };
+        ? { mode: "filter", typedText: ui.prefix }
+        : { mode: "filter", page: "events", scrollAnchor: null, typedText: ui.filter };
     case "applyFilter":
       return ui.page === "keys"
-        ? { mode: "browse", prefix: ui.draft, selectedKey: null }
-        : { mode: "browse", filter: ui.draft, scrollAnchor: null };
+        ? { mode: "browse", prefix: ui.typedText, selectedKey: null }
+        : { mode: "browse", filter: ui.typedText, scrollAnchor: null };
     case "erase":
-      return { draft: graphemesOf(ui.draft).slice(0, -1).join("") };
+      return { typedText: graphemesOf(ui.typedText).slice(0, -1).join("") };
     case "side":
-      return changeSide(model, steps);
+      return changePartitionSide(model, steps);
     case "cancel":
       return cancel(ui);
     case "freeze":
       return toggleFreeze(press);
     case "step":
-      return freezeAt(rewindBuffer.step(shownMoment, steps));
+      return freezeAt(rewindBuffer.stepFrom(shownMoment, steps));
     case "election":
       return freezeAt(rewindBuffer.findLeaderChange(shownMoment, steps < 0 ? -1 : 1));
     case "live":
       return model.permissions.isReplay === true
-        ? freezeAt(rewindBuffer.step(shownMoment, Infinity))
+        ? freezeAt(rewindBuffer.stepFrom(shownMoment, Infinity))
         : { frozenMoment: null, scrollAnchor: null, message: null };
     case "mark":
       return {
@@ -91,8 +91,8 @@ export function navigate(action: ViewAction, press: KeyPress): UiChange {
 
 function openHistory(model: ScreenModel): UiChange {
   const { ui, lookups } = model;
-  const keys = whyNoContents(model) === null ? (lookups.keys ?? []) : [];
-  const selectedKey = keys[rowOfKey(keys, ui.selectedKey)]?.bytes;
+  const keys = contentsUnavailableReason(model) === null ? (lookups.keys ?? []) : [];
+  const selectedKey = keys[rowOfKey(keys, ui.selectedKey)]?.keyBytes;
   return selectedKey === undefined ? {} : { page: "history", selectedKey, scrollAnchor: null };
 }
 
@@ -103,7 +103,7 @@ function openHistory(model: ScreenModel): UiChange {
 function inspect({ page, playback }: UiState): UiChange {
   if (page === "history") return {};
   if (page !== "sequence" || playback === null) return { page: "node", scrollAnchor: null };
-  const playing = { ...playback, elapsed: 0, playState: "playing" } as const;
+  const playing = { ...playback, stepProgress: 0, playState: "playing" } as const;
   return { mode: "slow", page: "nodes", playback: playing, isPlaying: false, message: null };
 }
 
@@ -123,7 +123,7 @@ function toggleFreeze({ model: { ui, permissions }, shownMoment }: KeyPress): Ui
 }
 
 function cancel({ mode }: UiState): UiChange {
-  const browseState = { mode: "browse", confirmation: null, draft: "" } as const;
+  const browseState = { mode: "browse", confirmation: null, typedText: "" } as const;
   if (mode === "help" || mode === "filter") return { ...browseState, scrollAnchor: null };
   return { ...browseState, message: { severity: "info", text: "cancelled" } };
 }
@@ -132,16 +132,20 @@ function clamp(value: number, min: number, max: number): number {
   return Math.max(min, Math.min(value, max));
 }
 
-function select({ view: { rows }, selected }: ScreenModel, steps: number): UiChange {
+function moveNodeSelection({ view: { rows }, selected }: ScreenModel, steps: number): UiChange {
   const position = rows.findIndex((row) => row.id === selected?.id);
   return { selectedId: rows[clamp(position + steps, 0, rows.length - 1)]?.id ?? null };
 }
 
 /** While the user sets up a network partition, moves the selected node to another side of it. */
-function changeSide({ ui, selected }: ScreenModel, steps: number): UiChange {
+function changePartitionSide({ ui, selected }: ScreenModel, steps: number): UiChange {
   if (selected === null) return {};
-  const side = clamp((ui.sides.get(selected.id) ?? 0) + steps, 0, SIDES.length - 1);
-  return { sides: new Map(ui.sides).set(selected.id, side), message: null };
+  const side = clamp(
+    (ui.partitionSides.get(selected.id) ?? 0) + steps,
+    0,
+    PARTITION_SIDE_LABELS.length - 1,
+  );
+  return { partitionSides: new Map(ui.partitionSides).set(selected.id, side), message: null };
 }
 
 /**
@@ -153,7 +157,7 @@ function move(model: ScreenModel, steps: number): UiChange {
   if (ui.mode === "help") {
     return { scrollAnchor: clamp((ui.scrollAnchor ?? 0) + steps, 0, HELP_SCROLL_MAX_ROWS - 1) };
   }
-  if (ui.mode === "partition") return select(model, steps);
+  if (ui.mode === "partition") return moveNodeSelection(model, steps);
   switch (ui.page) {
     case "keys":
       return moveInKeys(model, steps);
@@ -170,14 +174,14 @@ function move(model: ScreenModel, steps: number): UiChange {
       return { scrollAnchor: index >= lastLogIndex ? null : Math.max(firstLogIndex, index) };
     }
     default:
-      return select(model, steps);
+      return moveNodeSelection(model, steps);
   }
 }
 
 function moveInKeys({ ui, lookups }: ScreenModel, steps: number): UiChange {
   const keys = lookups.keys ?? [];
   const key = keys[clamp(rowOfKey(keys, ui.selectedKey) + steps, 0, keys.length - 1)];
-  return key === undefined ? {} : { selectedKey: key.bytes };
+  return key === undefined ? {} : { selectedKey: key.keyBytes };
 }
 
 function moveInHistory({ ui, lookups }: ScreenModel, steps: number): UiChange {

@@ -5,7 +5,7 @@ import type { Task, Fault, StatusMessage } from "./ui-state.ts";
 import type { FaultAction, KeyAction } from "./keymap.ts";
 
 /** The response to a key press: run a task now, ask for confirmation first, or refuse with a reason. */
-export type Plan =
+export type ActionPlan =
   | { readonly kind: "run"; readonly task: Task }
   | { readonly kind: "ask"; readonly task: Task; readonly question: string }
   | { readonly kind: "refuse"; readonly why: string };
@@ -25,19 +25,19 @@ export function isFaultAction(action: KeyAction): action is FaultAction {
 }
 
 /** Why the keyboard shortcuts that change the cluster are disabled, or null if they are enabled. */
-export function checkChangesAllowed(permissions: Permissions): string | null {
+export function whyChangesDisabled(permissions: Permissions): string | null {
   if (permissions.isReplay === true) return "this is a recording, so nothing can be changed";
   if (permissions.isFrozen) return "the screen is frozen; press space to return to the live view";
   return permissions.readOnly ? "this dashboard is read-only" : null;
 }
 
 /** Why a kill, pause or restart shortcut cannot act on the node in `row`, or null if it can. */
-export function checkFaultAllowed(
+export function whyFaultDisabled(
   action: FaultAction,
   row: NodeRow | null,
   permissions: Permissions,
 ): string | null {
-  const reason = checkChangesAllowed(permissions);
+  const reason = whyChangesDisabled(permissions);
   if (reason !== null) return reason;
   if (row === null) return action === "killLeader" ? "there is no leader" : "no node is selected";
   if (!permissions.hasLocalActions || row.local === null) {
@@ -53,14 +53,14 @@ export function planFault(
   row: NodeRow | null,
   view: ClusterView,
   permissions: Permissions,
-): Plan {
-  const why = checkFaultAllowed(action, row, permissions);
-  const local = row?.local ?? null;
-  if (why !== null || row === null || local === null) {
+): ActionPlan {
+  const why = whyFaultDisabled(action, row, permissions);
+  const localProcess = row?.local ?? null;
+  if (why !== null || row === null || localProcess === null) {
     return { kind: "refuse", why: why ?? "no node is selected" };
   }
   const nodeId = row.id;
-  const { state } = local;
+  const { state } = localProcess;
   switch (action) {
     case "kill":
     case "killLeader":
@@ -76,7 +76,12 @@ export function planFault(
   }
 }
 
-function askToConfirm(fault: Fault, actionText: string, row: NodeRow, view: ClusterView): Plan {
+function askToConfirm(
+  fault: Fault,
+  actionText: string,
+  row: NodeRow,
+  view: ClusterView,
+): ActionPlan {
   const leaderSuffix = row.condition === "leader" ? ", the leader" : "";
   return {
     kind: "ask",
@@ -95,16 +100,16 @@ export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
 }
 
 /** Executes `fault` and describes the result. Never rejects. */
-export async function runFault(fault: Fault, local: LocalActions): Promise<StatusMessage> {
+export async function runFault(fault: Fault, localActions: LocalActions): Promise<StatusMessage> {
   try {
-    return describe(fault, await local[fault.kind](fault.nodeId));
+    return describeFaultResult(fault, await localActions[fault.kind](fault.nodeId));
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     return { severity: "bad", text: `could not ${fault.kind} ${fault.nodeId}: ${why}` };
   }
 }
 
-function describe(fault: Fault, result: LocalActionResult): StatusMessage {
+function describeFaultResult(fault: Fault, result: LocalActionResult): StatusMessage {
   const { kind, nodeId } = fault;
   if (result.kind === "refused") {
     const remedy = result.remedy === null ? "" : `; try: ${result.remedy}`;
@@ -136,8 +141,8 @@ function successMessage(text: string): StatusMessage {
 }
 
 /** Splits `key=value` at the first "=". */
-export function parseAssignment(draft: string): { key: string; value: string } | null {
-  const equalsIndex = draft.indexOf("=");
-  const key = draft.slice(0, equalsIndex).trim();
-  return equalsIndex <= 0 || key === "" ? null : { key, value: draft.slice(equalsIndex + 1) };
+export function parseAssignment(typedText: string): { key: string; value: string } | null {
+  const equalsIndex = typedText.indexOf("=");
+  const key = typedText.slice(0, equalsIndex).trim();
+  return equalsIndex <= 0 || key === "" ? null : { key, value: typedText.slice(equalsIndex + 1) };
 }

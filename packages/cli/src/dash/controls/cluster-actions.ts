@@ -5,14 +5,14 @@
 import { isSlow, type NodeId } from "@quorate/wire";
 import { workingIds } from "../../cluster/health/cluster-report.ts";
 import { tolerableFailures, votingGroups } from "../../cluster/health/safe-losses.ts";
-import type { Permissions, Plan } from "./actions.ts";
+import type { Permissions, ActionPlan } from "./actions.ts";
 import { liveScene } from "../diagram/live-scene.ts";
 import type { ClusterAction } from "./keymap.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
 
 /** The labels of the sides into which the partition editor can split the nodes. */
-export const SIDES = ["A", "B", "C"] as const;
+export const PARTITION_SIDE_LABELS = ["A", "B", "C"] as const;
 
 /** Placeholder for a node that has no id yet. No real id contains a space. */
 const NEW_NODE_ID = "new node";
@@ -25,7 +25,7 @@ export interface KeyContext {
   readonly permissions: Permissions;
 }
 
-export function planCommand(action: ClusterAction, context: KeyContext): Plan {
+export function planCommand(action: ClusterAction, context: KeyContext): ActionPlan {
   const { selected } = context;
   if (selected === null) return refuse("no node is known");
   switch (action) {
@@ -35,7 +35,10 @@ export function planCommand(action: ClusterAction, context: KeyContext): Plan {
       const groups = partitionGroups(context).map((group) => group.join(","));
       if (groups.length < 2) return refuse("all nodes are on one side; → moves the selected node");
       // Do not ask for confirmation, because the partition editor has already shown the effect.
-      return { kind: "run", task: { kind: "command", words: ["partition", "--", ...groups] } };
+      return {
+        kind: "run",
+        task: { kind: "command", commandArgs: ["partition", "--", ...groups] },
+      };
     }
     case "moveLeader":
       return planLeaderTransfer(selected);
@@ -57,7 +60,7 @@ export function planCommand(action: ClusterAction, context: KeyContext): Plan {
  * Plans a forced election timeout on a node. It asks for no confirmation, so that the user can
  * cause a split vote by timing out a second node before the first node's vote requests arrive.
  */
-function planTimeOut({ id, address, status, local }: NodeRow): Plan {
+function planTimeOut({ id, address, status, local }: NodeRow): ActionPlan {
   // Do not require an up-to-date status. A node that has just restarted may already accept the
   // request, although the dashboard has not received its new status yet.
   if (status === null || (local !== null && local.state !== "running")) {
@@ -67,7 +70,7 @@ function planTimeOut({ id, address, status, local }: NodeRow): Plan {
   return { kind: "run", task: { kind: "timeOut", nodeId: id, address } };
 }
 
-function planLeaderTransfer({ id, condition, lag }: NodeRow): Plan {
+function planLeaderTransfer({ id, condition, lag }: NodeRow): ActionPlan {
   if (condition !== "follower") {
     return refuse(`${id} is not a follower, so it cannot become the leader`);
   }
@@ -77,11 +80,11 @@ function planLeaderTransfer({ id, condition, lag }: NodeRow): Plan {
   );
 }
 
-function askToConfirm(words: readonly string[], question: string): Plan {
-  return { kind: "ask", task: { kind: "command", words }, question };
+function askToConfirm(commandArgs: readonly string[], question: string): ActionPlan {
+  return { kind: "ask", task: { kind: "command", commandArgs }, question };
 }
 
-function refuse(why: string): Plan {
+function refuse(why: string): ActionPlan {
   return { kind: "refuse", why };
 }
 
@@ -89,28 +92,28 @@ function planMembershipChange(
   action: "addNode" | "removeNode",
   id: NodeId,
   { view: { report }, permissions: { hasLocalActions } }: KeyContext,
-): Plan {
+): ActionPlan {
   if (report.lossesSafe < 0) {
     return refuse("a membership change needs a quorum; try: quorate why no-leader");
   }
   const [voters = []] = votingGroups(report.members);
   const working = workingIds(report);
-  const effectOf = (newVoters: readonly NodeId[], available: readonly NodeId[]): string => {
+  const describeEffect = (newVoters: readonly NodeId[], available: readonly NodeId[]): string => {
     const toleratedFailures = tolerableFailures([newVoters], available, report.cuts);
-    const up = newVoters.filter((voterId) => available.includes(voterId)).length;
-    return `then ${up}/${newVoters.length} up, ${toleratedFailures < 0 ? "no quorum" : `${toleratedFailures} may fail`}`;
+    const availableVoterCount = newVoters.filter((voterId) => available.includes(voterId)).length;
+    return `then ${availableVoterCount}/${newVoters.length} up, ${toleratedFailures < 0 ? "no quorum" : `${toleratedFailures} may fail`}`;
   };
   if (action === "removeNode") {
     const remainingVoters = voters.filter((voterId) => voterId !== id);
     return askToConfirm(
       [...(hasLocalActions ? ["remove-node"] : ["member", "remove"]), "--", id],
-      `remove ${id} permanently? ${effectOf(remainingVoters, working)}`,
+      `remove ${id} permanently? ${describeEffect(remainingVoters, working)}`,
     );
   }
   if (!hasLocalActions) return refuse("start the node on its host, then: quorate member add");
   return askToConfirm(
     ["add-node"],
-    `add a node? ${effectOf([...voters, NEW_NODE_ID], [...working, NEW_NODE_ID])}`,
+    `add a node? ${describeEffect([...voters, NEW_NODE_ID], [...working, NEW_NODE_ID])}`,
   );
 }
 
@@ -118,17 +121,19 @@ function planMembershipChange(
  * The sides with which the partition editor opens: those of the current partition, or else the
  * user's last choice.
  */
-export function initialSides({ view, ui }: KeyContext): UiState["sides"] {
-  const { sides } = liveScene(view, null);
-  if (sides.length === 0 || sides.length > SIDES.length) return ui.sides;
-  return new Map(sides.flatMap(({ nodes }, side) => nodes.map((id) => [id, side])));
+export function initialSides({ view, ui }: KeyContext): UiState["partitionSides"] {
+  const { partitionSides } = liveScene(view, null);
+  if (partitionSides.length === 0 || partitionSides.length > PARTITION_SIDE_LABELS.length) {
+    return ui.partitionSides;
+  }
+  return new Map(partitionSides.flatMap(({ nodes }, side) => nodes.map((id) => [id, side])));
 }
 
 function partitionGroups({ view, ui }: KeyContext): NodeId[][] {
   const ids = view.report.members.map(({ id }) => id);
-  return SIDES.map((_, side) => ids.filter((id) => (ui.sides.get(id) ?? 0) === side)).filter(
-    ({ length }) => length > 0,
-  );
+  return PARTITION_SIDE_LABELS.map((_, side) =>
+    ids.filter((id) => (ui.partitionSides.get(id) ?? 0) === side),
+  ).filter(({ length }) => length > 0);
 }
 
 /** Describes the effect of the partition that is selected in the editor. */
@@ -136,16 +141,16 @@ export function effectOfPartition(context: KeyContext): string {
   const { view } = context;
   const groups = partitionGroups(context);
   if (groups.length < 2) return "all nodes are on one side: no link would be cut";
-  const voting = votingGroups(view.report.members);
+  const voterSets = votingGroups(view.report.members);
   const working = workingIds(view.report);
-  const majority = groups.find(
+  const majoritySide = groups.find(
     (group) =>
       tolerableFailures(
-        voting,
+        voterSets,
         group.filter((id) => working.includes(id)),
       ) >= 0,
   );
-  if (majority === undefined) return "no side has a majority: writes stop";
-  const keepsLeader = majority.includes(view.report.leader?.id ?? "");
-  return `{${majority.join(" ")}} ${keepsLeader ? "keeps its leader" : "elects a new leader"}; the others cannot write`;
+  if (majoritySide === undefined) return "no side has a majority: writes stop";
+  const keepsLeader = majoritySide.includes(view.report.leader?.id ?? "");
+  return `{${majoritySide.join(" ")}} ${keepsLeader ? "keeps its leader" : "elects a new leader"}; the others cannot write`;
 }

@@ -1,7 +1,7 @@
 import type { QuorateClient } from "@quorate/client/lib";
 import { workingEndpoints } from "../../dash-state/addresses.ts";
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
-import { streamClient } from "../../dash-state/stream.ts";
+import { createStreamClient } from "../../dash-state/stream.ts";
 
 /**
  * Holds the client for the dashboard's requests. A client is bound to the first cluster that it
@@ -33,7 +33,7 @@ export class ClusterClient {
       this.#lacksWorkingEndpoint(this.#current.client)
     ) {
       void this.#current?.client.close();
-      this.#current = { generation, client: streamClient(this.endpoints) };
+      this.#current = { generation, client: createStreamClient(this.endpoints) };
       if (this.#isClosed) void this.close();
     }
     return this.#current.client;

@@ -5,7 +5,7 @@ import { scaleIfSlow } from "../../connection/connection-settings.ts";
 export const LOAD_PREFIX = "quorate-demo-load/";
 
 /** Low enough for the log to be drawn entry by entry. Each write is followed by one read. */
-export const LOAD_RATE = 15;
+export const LOAD_WRITES_PER_SECOND = 15;
 
 const KEY_COUNT = 16;
 
@@ -24,12 +24,15 @@ const requestOptions = (): { timeoutMs: number } => ({ timeoutMs: scaleIfSlow(1_
 /** One period of load, from its start to its stop. */
 class LoadRun {
   readonly #client: QuorateClient;
-  readonly #stopped = new AbortController();
-  readonly #timer = setInterval(() => void this.#send(), scaleIfSlow(1000) / LOAD_RATE);
+  readonly #stopController = new AbortController();
+  readonly #timer = setInterval(
+    () => void this.#writeThenRead(),
+    scaleIfSlow(1000) / LOAD_WRITES_PER_SECOND,
+  );
   #lease: Lease | null = null;
-  #granting: Promise<void> | null = null;
+  #pendingLeaseGrant: Promise<void> | null = null;
   #inFlight = 0;
-  #sent = 0;
+  #writeCount = 0;
 
   constructor(client: QuorateClient) {
     this.#client = client;
@@ -41,24 +44,24 @@ class LoadRun {
    */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    this.#stopped.abort();
-    await this.#granting;
+    this.#stopController.abort();
+    await this.#pendingLeaseGrant;
     await this.#lease?.revoke(requestOptions()).catch(ignoreFailure);
   }
 
-  async #send(): Promise<void> {
+  async #writeThenRead(): Promise<void> {
     const lease = this.#lease;
     if (lease === null || lease.signal.aborted) {
-      this.#granting ??= this.#grant();
+      this.#pendingLeaseGrant ??= this.#grantLease();
       return;
     }
     if (this.#inFlight >= IN_FLIGHT_MAX) return;
     this.#inFlight += 1;
-    this.#sent += 1;
-    const key = `${LOAD_PREFIX}${lease.id}/${String(this.#sent % KEY_COUNT).padStart(2, "0")}`;
-    const options = { ...requestOptions(), signal: this.#stopped.signal };
+    this.#writeCount += 1;
+    const key = `${LOAD_PREFIX}${lease.id}/${String(this.#writeCount % KEY_COUNT).padStart(2, "0")}`;
+    const options = { ...requestOptions(), signal: this.#stopController.signal };
     await this.#client
-      .put(key, String(this.#sent), { ...options, lease })
+      .put(key, String(this.#writeCount), { ...options, lease })
       .then(() => this.#client.get(key, options))
       .catch(ignoreFailure);
     this.#inFlight -= 1;
@@ -68,12 +71,12 @@ class LoadRun {
    * Grants the lease for the load's keys: at the start, and again if it was lost while the cluster
    * had no quorum.
    */
-  async #grant(): Promise<void> {
+  async #grantLease(): Promise<void> {
     this.#lease =
       (await this.#client
         .grantLease(scaleIfSlow(LEASE_TTL_MS), requestOptions())
         .catch(ignoreFailure)) ?? null;
-    this.#granting = null;
+    this.#pendingLeaseGrant = null;
   }
 }
 
@@ -87,19 +90,21 @@ function ignoreFailure(error: unknown): undefined {
 
 /** A few small writes and reads per second, so that an idle cluster has something to show. */
 export class DemoLoad {
-  readonly #client: () => QuorateClient;
+  readonly #getClient: () => QuorateClient;
   #run: LoadRun | null = null;
-  #stopping: Promise<unknown> = Promise.resolve();
+  #pendingStops: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(client: () => QuorateClient) {
-    this.#client = client;
+  constructor(getClient: () => QuorateClient) {
+    this.#getClient = getClient;
   }
 
   setRunning(shouldRun: boolean): void {
-    if (shouldRun && !this.#isClosed) this.#run ??= new LoadRun(this.#client());
+    if (shouldRun && !this.#isClosed) this.#run ??= new LoadRun(this.#getClient());
     else if (this.#run !== null) {
-      this.#stopping = Promise.all([this.#stopping, this.#run.stop()]).then(() => undefined);
+      this.#pendingStops = Promise.all([this.#pendingStops, this.#run.stop()]).then(
+        () => undefined,
+      );
       this.#run = null;
     }
   }
@@ -108,6 +113,6 @@ export class DemoLoad {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.setRunning(false);
-    await this.#stopping;
+    await this.#pendingStops;
   }
 }

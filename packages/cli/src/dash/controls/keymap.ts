@@ -48,7 +48,7 @@ const PLAYBACK_ACTIONS = [
 export type PlaybackAction = (typeof PLAYBACK_ACTIONS)[number];
 
 export function isPlaybackAction(action: KeyAction): action is PlaybackAction {
-  return PLAYBACK_ACTIONS.some((one) => one === action);
+  return PLAYBACK_ACTIONS.some((playbackAction) => playbackAction === action);
 }
 
 export type KeyAction =
@@ -74,7 +74,7 @@ export interface Binding {
    * The label in the footer, or null to leave the binding out of the footer. If it is empty, the
    * key is shown together with the next binding: ↑ and ↓ share the label "node".
    */
-  readonly footer: string | null;
+  readonly footerLabel: string | null;
   /** Description on the help page. */
   readonly help: string;
   /**
@@ -84,11 +84,16 @@ export interface Binding {
   readonly changesCluster: boolean;
 }
 
-function viewBinding(keys: string, action: KeyAction, footer: string | null, help = ""): Binding {
-  return { keys: keys.split(" "), action, footer, help, changesCluster: false };
+function viewBinding(
+  keys: string,
+  action: KeyAction,
+  footerLabel: string | null,
+  help = "",
+): Binding {
+  return { keys: keys.split(" "), action, footerLabel, help, changesCluster: false };
 }
 
-function changeBinding(...args: Parameters<typeof viewBinding>): Binding {
+function clusterChangingBinding(...args: Parameters<typeof viewBinding>): Binding {
   return { ...viewBinding(...args), changesCluster: true };
 }
 
@@ -97,33 +102,63 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
   browse: [
     viewBinding("up k pageup", "move", "", "select the node above, or scroll up"),
     viewBinding("down j pagedown", "move", "node", "select the node below, or scroll down"),
-    changeBinding("x", "kill", "kill", "kill the selected node with SIGKILL (asks first)"),
-    changeBinding(
+    clusterChangingBinding("x", "kill", "kill", "kill the selected node with SIGKILL (asks first)"),
+    clusterChangingBinding(
       "r",
       "startOrRestart",
       "restart",
       "start the selected node, or restart it (asks first)",
     ),
-    changeBinding("w", "write", "write", "write a key: type key=value, Enter"),
-    changeBinding("o", "timeOut", "time out", "make the selected node time out now (up --slow)"),
+    clusterChangingBinding("w", "write", "write", "write a key: type key=value, Enter"),
+    clusterChangingBinding(
+      "o",
+      "timeOut",
+      "time out",
+      "make the selected node time out now (up --slow)",
+    ),
     viewBinding("e", "replayElection", "replay", "replay the last election in slow motion"),
-    changeBinding(
+    clusterChangingBinding(
       "p",
       "pauseOrResume",
       "pause",
       "pause the selected node (asks first), or resume it",
     ),
     viewBinding("enter", "inspect", "open", "open the selected node or key"),
-    changeBinding("P", "partition", "partition", "partition the network: choose each node's side"),
-    changeBinding("H", "heal", "heal", "heal all network and disk faults (asks first)"),
-    changeBinding("l", "demoLoad", "load", "start or stop a gentle demo load on a local cluster"),
+    clusterChangingBinding(
+      "P",
+      "partition",
+      "partition",
+      "partition the network: choose each node's side",
+    ),
+    clusterChangingBinding("H", "heal", "heal", "heal all network and disk faults (asks first)"),
+    clusterChangingBinding(
+      "l",
+      "demoLoad",
+      "load",
+      "start or stop a gentle demo load on a local cluster",
+    ),
     viewBinding("space", "freeze", "freeze", "freeze or unfreeze; play or pause a recording"),
     viewBinding("left shift+left home", "step", "", "step back one moment, ten, or to the oldest"),
     viewBinding("right shift+right", "step", "rewind", "step forward one moment, or ten"),
-    changeBinding("X", "killLeader", "kill leader", "kill the leader with SIGKILL (asks first)"),
-    changeBinding("t", "moveLeader", "lead", "make the selected node the leader (asks first)"),
-    changeBinding("a", "addNode", "add", "start and add one more node (asks first)"),
-    changeBinding("d", "removeNode", "remove", "remove the selected node permanently (asks first)"),
+    clusterChangingBinding(
+      "X",
+      "killLeader",
+      "kill leader",
+      "kill the leader with SIGKILL (asks first)",
+    ),
+    clusterChangingBinding(
+      "t",
+      "moveLeader",
+      "lead",
+      "make the selected node the leader (asks first)",
+    ),
+    clusterChangingBinding("a", "addNode", "add", "start and add one more node (asks first)"),
+    clusterChangingBinding(
+      "d",
+      "removeNode",
+      "remove",
+      "remove the selected node permanently (asks first)",
+    ),
     viewBinding("W", "replayWrite", "replay write", "replay the last write in slow motion"),
     viewBinding("u", "unfoldPlayback", null, "unfold a replay into single messages, or fold it"),
     viewBinding("[", "election", "", "jump to the previous leader change"),
@@ -135,7 +170,7 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     viewBinding("tab", "nextNode", null, "select the next node, on any page"),
     viewBinding("/", "filter", null, "filter events (!word hides), or keys by prefix"),
     viewBinding("escape", "back", null, "return to the nodes page"),
-    changeBinding("T", "tour", null, "take the tour (asks first)"),
+    clusterChangingBinding("T", "tour", null, "take the tour (asks first)"),
     viewBinding("?", "help", "help", "show or close this help"),
     viewBinding("q ctrl+c", "quit", "quit", "quit; only a tour's nodes stop"),
   ],
@@ -158,7 +193,7 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     viewBinding("down j", "move", "node"),
     viewBinding("left", "side", ""),
     viewBinding("right", "side", "side"),
-    changeBinding("enter", "applyPartition", "cut"),
+    clusterChangingBinding("enter", "applyPartition", "cut"),
     viewBinding("escape ctrl+c q", "cancel", "cancel"),
   ],
   slow: [

@@ -1,6 +1,6 @@
 /* Handles the keyboard shortcut that starts and stops the demo load. Pure. */
-import { checkChangesAllowed } from "./actions.ts";
-import { LOAD_PREFIX, LOAD_RATE } from "./demo-load.ts";
+import { whyChangesDisabled } from "./actions.ts";
+import { LOAD_PREFIX, LOAD_WRITES_PER_SECOND } from "./demo-load.ts";
 import type { UiState } from "./ui-state.ts";
 import type { KeyContext } from "./cluster-actions.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
@@ -8,7 +8,7 @@ import { scaleIfSlow } from "../../connection/connection-settings.ts";
 /** Why the demo load cannot be toggled now, or null if it can. A running load can always be stopped. */
 export function checkLoadAllowed({ ui, view, permissions }: KeyContext): string | null {
   if (ui.isLoadRunning) return null;
-  const reason = checkChangesAllowed(permissions);
+  const reason = whyChangesDisabled(permissions);
   if (reason !== null) return reason;
   if (!permissions.hasLocalActions) {
     return "the demo load runs only on a cluster started on this machine by quorate up";
@@ -23,7 +23,7 @@ export function toggleLoad(context: KeyContext): Partial<UiState> {
   if (why !== null) return { message: { severity: "warning", text: why } };
   const isLoadRunning = !context.ui.isLoadRunning;
   const text = isLoadRunning
-    ? `up to ${LOAD_RATE / scaleIfSlow(1)} writes and reads per second under ${LOAD_PREFIX}`
+    ? `up to ${LOAD_WRITES_PER_SECOND / scaleIfSlow(1)} writes and reads per second under ${LOAD_PREFIX}`
     : "demo load stopped; its keys end with their lease";
   return { isLoadRunning, message: { severity: "info", text } };
 }

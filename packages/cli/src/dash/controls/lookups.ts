@@ -12,7 +12,7 @@ import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 export interface ShownKey {
   readonly key: string;
-  readonly bytes: Uint8Array;
+  readonly keyBytes: Uint8Array;
   readonly modRevision: number;
   readonly version: number;
   /** The start of the value; null if it has not been fetched. */
@@ -48,15 +48,18 @@ export const NO_LOOKUPS: Lookups = { nodeId: null, entries: null, keys: null, pr
 
 /** Enough rows for the tallest screen. */
 const SCREEN_ROWS_MAX = 56;
-export const KEYS_MAX = 1000;
+export const LISTED_ROWS_MAX = 1000;
 const HISTORY_TIMEOUT_MS = 1_000;
 const PREVIEW_MAX_BYTES = 200;
 /** The most bytes of values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
 /** The row of `key` or, if it is gone, of the key after it. */
-export function rowOfKey(keys: readonly Pick<ShownKey, "bytes">[], key: Uint8Array | null): number {
-  const row = keys.findIndex(({ bytes }) => key === null || Buffer.compare(bytes, key) >= 0);
+export function rowOfKey(
+  keys: readonly Pick<ShownKey, "keyBytes">[],
+  key: Uint8Array | null,
+): number {
+  const row = keys.findIndex(({ keyBytes }) => key === null || Buffer.compare(keyBytes, key) >= 0);
   return row < 0 ? keys.length - 1 : row;
 }
 
@@ -142,7 +145,7 @@ async function listKeys(
     if (found !== null) records.push({ ...found, key: selectedKey });
   }
   return records.map(({ key, modRevision, version }) => ({
-    bytes: Uint8Array.from(key),
+    keyBytes: Uint8Array.from(key),
     modRevision,
     version,
   }));
@@ -154,32 +157,32 @@ async function lookUpKeys(
   endpoint: string,
   previous: readonly ShownKey[],
 ): Promise<ShownKey[]> {
-  const limit = Math.min(KEYS_MAX, rowOfKey(previous, ui.selectedKey) + 1 + SCREEN_ROWS_MAX);
+  const limit = Math.min(LISTED_ROWS_MAX, rowOfKey(previous, ui.selectedKey) + 1 + SCREEN_ROWS_MAX);
   let listed = await listKeys(client, ui, endpoint, limit);
-  if (listed.length > limit && limit < KEYS_MAX) {
-    listed = await listKeys(client, ui, endpoint, KEYS_MAX);
+  if (listed.length > limit && limit < LISTED_ROWS_MAX) {
+    listed = await listKeys(client, ui, endpoint, LISTED_ROWS_MAX);
   }
-  const row = rowOfKey(listed, ui.selectedKey);
+  const selectedRow = rowOfKey(listed, ui.selectedKey);
   const keys: ShownKey[] = [];
   let fetchedBytes = 0;
-  for (const record of listed.slice(0, row + SCREEN_ROWS_MAX)) {
-    const { bytes, modRevision } = record;
+  for (const record of listed.slice(0, selectedRow + SCREEN_ROWS_MAX)) {
+    const { keyBytes, modRevision } = record;
     const isSameKeyAndRevision = (old: ShownKey): boolean =>
-      old.modRevision === modRevision && Buffer.compare(old.bytes, bytes) === 0;
+      old.modRevision === modRevision && Buffer.compare(old.keyBytes, keyBytes) === 0;
     let value = previous.find(isSameKeyAndRevision)?.value ?? null;
     // Fetch values from one screen above the selected key onwards, because the selected key may be
     // at the bottom of the screen.
     if (
       value === null &&
-      keys.length >= row - SCREEN_ROWS_MAX &&
+      keys.length >= selectedRow - SCREEN_ROWS_MAX &&
       fetchedBytes < FETCHED_MAX_BYTES
     ) {
-      const { found } = await client.get(bytes, { consistency: "stale", endpoint });
+      const { found } = await client.get(keyBytes, { consistency: "stale", endpoint });
       if (found === null) continue;
       fetchedBytes += found.value.length;
       value = previewBytes(found.value);
     }
-    keys.push({ ...record, key: previewBytes(bytes), value });
+    keys.push({ ...record, key: previewBytes(keyBytes), value });
   }
   return keys;
 }
@@ -187,16 +190,16 @@ async function lookUpKeys(
 async function lookUpHistory(
   client: QuorateClient,
   key: Uint8Array,
-  anchor: number | null,
+  selectedRevision: number | null,
 ): Promise<ShownHistory> {
   const stream = client.history(key, {
-    limit: anchor === null ? SCREEN_ROWS_MAX : KEYS_MAX,
+    limit: selectedRevision === null ? SCREEN_ROWS_MAX : LISTED_ROWS_MAX,
     timeoutMs: scaleIfSlow(HISTORY_TIMEOUT_MS),
   });
   const changes: ShownChange[] = [];
   for await (const { revision, time, user, type, value } of stream) {
     changes.push({ revision, time, user, type, value: previewBytes(value) });
-    if ((changes.at(-SCREEN_ROWS_MAX)?.revision ?? Infinity) <= (anchor ?? 0)) break;
+    if ((changes.at(-SCREEN_ROWS_MAX)?.revision ?? Infinity) <= (selectedRevision ?? 0)) break;
   }
   return { key, changes, compactRevision: stream.compactRevision };
 }

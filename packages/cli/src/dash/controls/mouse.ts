@@ -5,16 +5,19 @@ import { cellsOf } from "../diagram/canvas.ts";
 export const MOUSE_ON = "\u001B[?1000h\u001B[?1006h";
 export const MOUSE_OFF = "\u001B[?1006l\u001B[?1000l";
 
-const PRESS = new RegExp(String.raw`${String.fromCharCode(27)}\[<(\d+);(\d+);(\d+)M`, "gu");
-const WHEEL: Readonly<Record<string, string>> = { 64: "up", 65: "down" };
+const BUTTON_PRESS_PATTERN = new RegExp(
+  String.raw`${String.fromCharCode(27)}\[<(\d+);(\d+);(\d+)M`,
+  "gu",
+);
+const KEYS_BY_WHEEL_BUTTON: Readonly<Record<string, string>> = { 64: "up", 65: "down" };
 
 /** What a mouse action stands for: a press of a keyboard key, or the selection of a node. */
 export type MouseTarget = { readonly key: string } | { readonly nodeId: string };
 
 /** Resolves the mouse reports in `input` against the screen's `lines`. */
 export function mouseTargets(input: string, lines: readonly string[]): MouseTarget[] {
-  return [...input.matchAll(PRESS)].flatMap(([, button = "", column, row]) => {
-    const key = WHEEL[button];
+  return [...input.matchAll(BUTTON_PRESS_PATTERN)].flatMap(([, button = "", column, row]) => {
+    const key = KEYS_BY_WHEEL_BUTTON[button];
     if (key !== undefined) return { key };
     return button === "0"
       ? clickTargets(lines.map(toOneCharPerCell), Number(column) - 1, Number(row) - 1)
@@ -52,7 +55,7 @@ function clickTargets(lines: readonly string[], column: number, row: number): Mo
   // keyboard key and its description, such as "q quit". Two spaces separate the items.
   const footerRow = lines.findLastIndex((text) => /^[─-]/u.test(text));
   if (row < footerRow || footerRow < 0) {
-    const nodeId = nodeOfRow(lines, column, row) ?? nodeOfDiagram(lines, column, row);
+    const nodeId = clickedTableNode(lines, column, row) ?? clickedDiagramNode(lines, column, row);
     return nodeId === undefined ? [] : [{ nodeId }];
   }
   const items = [...line.matchAll(/(\[\]|[^\s(:[─-]+)(?:[ :][a-z]\w*)+/gu)];
@@ -67,33 +70,43 @@ function clickTargets(lines: readonly string[], column: number, row: number): Mo
  * Finds the node whose table row was clicked. A row starts at its panel's left edge, with the
  * selection marker and the node's name.
  */
-function nodeOfRow(lines: readonly string[], column: number, row: number): string | undefined {
+function clickedTableNode(
+  lines: readonly string[],
+  column: number,
+  row: number,
+): string | undefined {
   const line = lines[row] ?? "";
-  const start = line.slice(0, column + 1).search(/(?<=^|[│|])[│|](?!.*[│|]{2})/u);
+  const panelLeftColumn = line.slice(0, column + 1).search(/(?<=^|[│|])[│|](?!.*[│|]{2})/u);
   // In ASCII mode, a node box at the left edge of the diagram looks like a table row, so ignore the
   // "Cluster" panel.
-  const topEdge = lines.slice(0, row).findLast((text) => /[╭+]/u.test(text.charAt(start)));
-  if (topEdge?.startsWith("Cluster ", start + 3) === true) return undefined;
-  return /^[│|][ ▸>] (\w\S*)/u.exec(line.slice(Math.max(0, start)))?.[1];
+  const topEdge = lines
+    .slice(0, row)
+    .findLast((text) => /[╭+]/u.test(text.charAt(panelLeftColumn)));
+  if (topEdge?.startsWith("Cluster ", panelLeftColumn + 3) === true) return undefined;
+  return /^[│|][ ▸>] (\w\S*)/u.exec(line.slice(Math.max(0, panelLeftColumn)))?.[1];
 }
 
-const NODE_BOX = /[╭╔+#][ ▸>](\S+) [^╮╗+#]*[╮╗+#]/gu;
+const NODE_BOX_TOP_PATTERN = /[╭╔+#][ ▸>](\S+) [^╮╗+#]*[╮╗+#]/gu;
 const NODE_BOX_MAX_ROWS = 6;
-const NODE_CHIP = /[ ▸>][^\s▸>](\S+) T\d+/gu;
+const NODE_LABEL_PATTERN = /[ ▸>][^\s▸>](\S+) T\d+/gu;
 
 /**
  * Finds the node that was clicked in the diagram. A node is drawn as a box with its name in the top
  * edge, or as a one-line label.
  */
-function nodeOfDiagram(lines: readonly string[], column: number, row: number): string | undefined {
+function clickedDiagramNode(
+  lines: readonly string[],
+  column: number,
+  row: number,
+): string | undefined {
   const line = lines[row] ?? "";
   const matchAtColumn = (text: string, pattern: RegExp) =>
     [...text.matchAll(pattern)].find(
       ({ index, 0: found }) => index <= column && column < index + found.length,
     );
   for (let top = row; top > row - NODE_BOX_MAX_ROWS; top -= 1) {
-    const box = matchAtColumn(lines[top] ?? "", NODE_BOX);
+    const box = matchAtColumn(lines[top] ?? "", NODE_BOX_TOP_PATTERN);
     if (box !== undefined && /[╭╔│║╎╰╚+#|H:]/u.test(line.charAt(box.index))) return box[1];
   }
-  return matchAtColumn(line, NODE_CHIP)?.[1];
+  return matchAtColumn(line, NODE_LABEL_PATTERN)?.[1];
 }

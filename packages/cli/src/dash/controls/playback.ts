@@ -15,7 +15,7 @@ const STEP_MS = { min: 2000, perCharacter: 35 } as const;
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4, 8] as const;
 
-const STEPS_BY_KEY: Readonly<Record<string, number>> = {
+const STEP_JUMP_BY_KEY: Readonly<Record<string, number>> = {
   left: -1,
   up: -1,
   k: -1,
@@ -36,7 +36,7 @@ export interface Playback<Shown extends Playable = Episode> {
   /** Index of the current step. */
   readonly step: number;
   /** The fraction of the step's duration that has passed, from 0 to 1. */
-  readonly elapsed: number;
+  readonly stepProgress: number;
   /** `stepping` plays the current step to its end and then pauses. */
   readonly playState: "playing" | "stepping" | "paused";
   /** A factor; 1 is normal. */
@@ -44,11 +44,11 @@ export interface Playback<Shown extends Playable = Episode> {
 }
 
 export function startPlayback<Shown extends Playable>(episode: Shown, speed = 1): Playback<Shown> {
-  return { episode, step: 0, elapsed: 0, playState: "playing", speed };
+  return { episode, step: 0, stepProgress: 0, playState: "playing", speed };
 }
 
-export function hasEnded({ episode, step, elapsed }: Playback<Playable>): boolean {
-  return step >= episode.steps.length - 1 && elapsed >= 1;
+export function hasEnded({ episode, step, stepProgress }: Playback<Playable>): boolean {
+  return step >= episode.steps.length - 1 && stepProgress >= 1;
 }
 
 /** The playback after `passedMs`. It never skips a step, however long a frame takes. */
@@ -59,11 +59,12 @@ export function advance<Shown extends Playable>(
   const { episode, step, playState, speed } = playback;
   if (playState === "paused") return playback;
   const readingMs = STEP_MS.perCharacter * (episode.steps[step]?.sentence.length ?? 0);
-  const elapsed = playback.elapsed + (passedMs * speed) / Math.max(STEP_MS.min, readingMs);
-  if (elapsed < 1) return { ...playback, elapsed };
+  const stepProgress =
+    playback.stepProgress + (passedMs * speed) / Math.max(STEP_MS.min, readingMs);
+  if (stepProgress < 1) return { ...playback, stepProgress };
   return playState === "playing" && step < episode.steps.length - 1
-    ? { ...playback, step: step + 1, elapsed: 0 }
-    : { ...playback, elapsed: 1, playState: "paused" };
+    ? { ...playback, step: step + 1, stepProgress: 0 }
+    : { ...playback, stepProgress: 1, playState: "paused" };
 }
 
 /**
@@ -74,9 +75,9 @@ export function stepBy<Shown extends Playable>(
   playback: Playback<Shown>,
   steps: number,
 ): Playback<Shown> {
-  const last = playback.episode.steps.length - 1;
-  const step = Math.max(0, Math.min(playback.step + steps, last));
-  return { ...playback, step, elapsed: 0, playState: "stepping" };
+  const lastStep = playback.episode.steps.length - 1;
+  const step = Math.max(0, Math.min(playback.step + steps, lastStep));
+  return { ...playback, step, stepProgress: 0, playState: "stepping" };
 }
 
 /** Pauses or resumes. After the last step, it starts again. */
@@ -117,7 +118,7 @@ function changeSpeed<Shown extends Playable>(
 }
 
 export function stepsForKey(key: string): number {
-  return STEPS_BY_KEY[key] ?? 1;
+  return STEP_JUMP_BY_KEY[key] ?? 1;
 }
 
 /** Handles the keys that pause, step, restart and change the speed, and ignores all others. */
@@ -147,6 +148,6 @@ export function handlePlaybackKey<Shown extends Playable>(
 const TRAVEL_FRACTION = 0.6;
 
 /** How far the current step's message has travelled, from 0 to 1. */
-export function messageProgress({ elapsed }: Playback<Playable>): number {
-  return Math.min(1, elapsed / TRAVEL_FRACTION);
+export function messageProgress({ stepProgress }: Playback<Playable>): number {
+  return Math.min(1, stepProgress / TRAVEL_FRACTION);
 }

@@ -17,7 +17,7 @@ export interface TaskOptions {
    * keyboard shortcuts run no commands.
    */
   readonly runCommand?: (
-    words: readonly string[],
+    commandArgs: readonly string[],
     endpoints?: readonly string[],
   ) => Promise<StatusMessage>;
   /** The addresses at which the cluster's members currently reply. */
@@ -30,7 +30,7 @@ export class TaskRunner {
   readonly #uiStore: UiStore;
   readonly #dispatch: (input: DashInput) => void;
   /** Running commands, by what they change. */
-  readonly #commands = new Map<"faults" | "members", Promise<void>>();
+  readonly #runningCommands = new Map<"faults" | "members", Promise<void>>();
 
   constructor(options: TaskOptions, uiStore: UiStore, dispatch: (input: DashInput) => void) {
     this.#options = options;
@@ -40,11 +40,11 @@ export class TaskRunner {
 
   /** Resolves when all running commands have finished. Null if none is running. */
   get commandsEnded(): Promise<unknown> | null {
-    return this.#commands.size === 0 ? null : Promise.all(this.#commands.values());
+    return this.#runningCommands.size === 0 ? null : Promise.all(this.#runningCommands.values());
   }
 
   /** Polls the state of the local node processes. Never rejects. */
-  async refreshLocal(): Promise<void> {
+  async refreshLocalProcesses(): Promise<void> {
     const { localActions } = this.#options;
     if (localActions === null) return;
     try {
@@ -63,19 +63,20 @@ export class TaskRunner {
    * change is refused while another is running: the user confirmed its effect on the current
    * members, and those are about to change.
    */
-  enqueueCommand(words: readonly string[]): void {
-    const category = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";
-    const previousCommand = this.#commands.get(category);
+  enqueueCommand(commandArgs: readonly string[]): void {
+    const category =
+      commandArgs[0] === "heal" || commandArgs[0] === "partition" ? "faults" : "members";
+    const previousCommand = this.#runningCommands.get(category);
     if (previousCommand !== undefined && category === "members") {
       const text = "not started: the previous change is still running";
       this.#showStatus({ severity: "warning", text });
       return;
     }
     const running = Promise.resolve(previousCommand).then(async () => {
-      await this.#runCommand(words);
-      if (this.#commands.get(category) === running) this.#commands.delete(category);
+      await this.#runCommand(commandArgs);
+      if (this.#runningCommands.get(category) === running) this.#runningCommands.delete(category);
     });
-    this.#commands.set(category, running);
+    this.#runningCommands.set(category, running);
   }
 
   async runFault(fault: Fault): Promise<void> {
@@ -85,7 +86,7 @@ export class TaskRunner {
     const message = await runFault(fault, localActions);
     if (message.severity === "good") this.#addToFeed(`${DONE_VERBS[fault.kind]} ${fault.nodeId}`);
     this.#showStatus(message);
-    await this.refreshLocal();
+    await this.refreshLocalProcesses();
   }
 
   async forceElectionTimeout({
@@ -107,8 +108,8 @@ export class TaskRunner {
   }
 
   /** Writes the `key=value` that was typed at the prompt. */
-  async write(draft: string): Promise<void> {
-    const assignment = parseAssignment(draft);
+  async write(typedText: string): Promise<void> {
+    const assignment = parseAssignment(typedText);
     if (assignment === null) {
       this.#showStatus({ severity: "warning", text: "nothing written: type key=value" });
       return;
@@ -117,13 +118,13 @@ export class TaskRunner {
     this.#showStatus(await this.#options.write(assignment.key, assignment.value));
   }
 
-  async #runCommand(words: readonly string[]): Promise<void> {
+  async #runCommand(commandArgs: readonly string[]): Promise<void> {
     const { runCommand } = this.#options;
     if (runCommand === undefined) return;
-    const command = `quorate ${words.filter((word) => word !== "--").join(" ")}`;
+    const command = `quorate ${commandArgs.filter((word) => word !== "--").join(" ")}`;
     this.#addToFeed(`ran ${command}`);
     this.#showStatus({ severity: "info", text: `${command} …` });
-    this.#showStatus(await runCommand(words, this.#options.endpoints?.()));
+    this.#showStatus(await runCommand(commandArgs, this.#options.endpoints?.()));
   }
 
   #addToFeed(text: string): void {

@@ -11,12 +11,12 @@ export interface Fault {
 
 /**
  * What a key can trigger: a fault, a forced election timeout, a `quorate` command with the
- * arguments `words`, or the guided tour.
+ * arguments `commandArgs`, or the guided tour.
  */
 export type Task =
   | Fault
   | { readonly kind: "timeOut"; readonly nodeId: NodeId; readonly address: string }
-  | { readonly kind: "command"; readonly words: readonly string[] }
+  | { readonly kind: "command"; readonly commandArgs: readonly string[] }
   | { readonly kind: "tour" };
 
 /** The line above the footer, which shows the progress and result of the last action. */
@@ -60,11 +60,11 @@ export interface UiState {
    * In mode `partition`: the side of the network partition that each node is assigned to. A node
    * without an entry is on the first side.
    */
-  readonly sides: ReadonlyMap<NodeId, number>;
+  readonly partitionSides: ReadonlyMap<NodeId, number>;
   /** In mode `confirm`: the task that awaits confirmation. */
   readonly confirmation: { readonly task: Task; readonly question: string } | null;
   /** What was typed, in modes `write` and `filter`. */
-  readonly draft: string;
+  readonly typedText: string;
   readonly message: StatusMessage | null;
   /**
    * The step-by-step replay of an episode, which is one election or one write. It is played in slow
@@ -98,9 +98,9 @@ export const INITIAL_UI: UiState = {
   frozenMoment: null,
   isPlaying: false,
   markedMoment: null,
-  sides: new Map(),
+  partitionSides: new Map(),
   confirmation: null,
-  draft: "",
+  typedText: "",
   message: null,
   playback: null,
   noEpisodeReason: null,

@@ -1,9 +1,9 @@
-import { graphemesOf, isNarrow, printable, widthOf } from "../text/format.ts";
+import { graphemesOf, isSingleWidth, printable, widthOf } from "../text/format.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 /**
  * A position on the canvas, normally measured in terminal character cells. Parameters named `dot`
- * use a finer unit: the dots of braille characters, which serve as pixels. See {@link DOTS}.
+ * use a finer unit: the dots of braille characters, which serve as pixels. See {@link DOTS_PER_CELL}.
  */
 export interface Point {
   readonly x: number;
@@ -20,17 +20,17 @@ export interface Rect extends Point {
 export type CellStyle = Tone | { readonly term: number; readonly fill: "solid" | "open" };
 
 /** A braille character has two columns of four dots. */
-export const DOTS = { x: 2, y: 4 } as const;
+export const DOTS_PER_CELL = { x: 2, y: 4 } as const;
 
 const BRAILLE_BLANK = 0x28_00;
-const BRAILLE_BITS = [0x01, 0x08, 0x02, 0x10, 0x04, 0x20, 0x40, 0x80] as const;
+const BRAILLE_BIT_BY_DOT = [0x01, 0x08, 0x02, 0x10, 0x04, 0x20, 0x40, 0x80] as const;
 
 /**
  * Splits `text` into one string per terminal column, with unprintable characters replaced by "?". A
  * character that is two columns wide is followed by an empty string.
  */
 export function cellsOf(text: string): readonly string[] {
-  if (isNarrow(text)) return text.split("");
+  if (isSingleWidth(text)) return text.split("");
   return graphemesOf(printable(text)).flatMap((glyph) => {
     const width = widthOf(glyph);
     // Replace a combining mark with "?", because it would merge with the cell before it.
@@ -77,7 +77,10 @@ export class Canvas {
     const index = cell.y * this.width + cell.x;
     const existingDots = this.#styles[index] === style ? (this.#dots[index] ?? 0) : 0;
     this.#dots[index] =
-      existingDots | (BRAILLE_BITS[(dot.y % DOTS.y) * DOTS.x + (dot.x % DOTS.x)] ?? 0);
+      existingDots |
+      (BRAILLE_BIT_BY_DOT[
+        (dot.y % DOTS_PER_CELL.y) * DOTS_PER_CELL.x + (dot.x % DOTS_PER_CELL.x)
+      ] ?? 0);
     this.#styles[index] = style;
   }
 
@@ -92,7 +95,7 @@ export class Canvas {
   }
 
   lines(paint: Paint): string[] {
-    return Array.from({ length: this.height }, (_, y) => this.#line(y, paint));
+    return Array.from({ length: this.height }, (_, y) => this.#renderLine(y, paint));
   }
 
   /**
@@ -111,26 +114,29 @@ export class Canvas {
     return x >= 0 && y >= 0 && x + length <= this.width && y < this.height;
   }
 
-  #line(y: number, paint: Paint): string {
+  #renderLine(y: number, paint: Paint): string {
     let line = "";
-    let run = "";
+    let sameStyleText = "";
     let style: CellStyle = "plain";
-    const painted = (): string =>
-      typeof style === "string" ? paint.tone(style, run) : paint.term(style.term, run, style.fill);
+    const paintSameStyleText = (): string =>
+      typeof style === "string"
+        ? paint.tone(style, sameStyleText)
+        : paint.term(style.term, sameStyleText, style.fill);
     for (let index = y * this.width; index < (y + 1) * this.width; index++) {
-      const next = this.#styles[index] ?? "plain";
-      if (next !== style) {
-        line += painted();
-        [run, style] = ["", next];
+      const cellStyle = this.#styles[index] ?? "plain";
+      if (cellStyle !== style) {
+        line += paintSameStyleText();
+        [sameStyleText, style] = ["", cellStyle];
       }
       const dots = this.#dots[index] ?? 0;
-      run += this.#glyphs[index] ?? (dots === 0 ? " " : String.fromCodePoint(BRAILLE_BLANK + dots));
+      sameStyleText +=
+        this.#glyphs[index] ?? (dots === 0 ? " " : String.fromCodePoint(BRAILLE_BLANK + dots));
     }
-    return line + painted();
+    return line + paintSameStyleText();
   }
 }
 
 /** The cell that contains a dot. */
 export function cellAt(dot: Point): Point {
-  return { x: Math.floor(dot.x / DOTS.x), y: Math.floor(dot.y / DOTS.y) };
+  return { x: Math.floor(dot.x / DOTS_PER_CELL.x), y: Math.floor(dot.y / DOTS_PER_CELL.y) };
 }

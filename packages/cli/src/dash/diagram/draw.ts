@@ -5,9 +5,14 @@ import { drawLinks, labelLinks } from "./links.ts";
 import { drawClient, drawNode } from "./node-box.ts";
 import { shorten, shortenLabel } from "./spans.ts";
 import type { Scene, SceneMessage, SceneSide } from "./scene.ts";
-import { arrowOf, cellAlong, drawPath, drawGlyph, type Path, pathBetween } from "./path.ts";
+import { arrowheadOf, cellAlong, drawPath, drawGlyph, type Path, pathBetween } from "./path.ts";
 
-const TONES = { request: "accent", granted: "leader", refused: "bad", lost: "bad" } as const;
+const TONE_BY_VERDICT = {
+  request: "accent",
+  granted: "leader",
+  refused: "bad",
+  lost: "bad",
+} as const;
 
 /** If a label cannot be placed within this many columns of its arrow, its short form is used. */
 const LABEL_DISTANCE_MAX = 9;
@@ -33,13 +38,13 @@ export function diagramLines(
     if (box !== undefined) drawNode(canvas, node, box);
   }
   if (layout.client !== null) drawClient(canvas, layout.client);
-  drawSides(canvas, scene, layout);
+  drawPartitionSides(canvas, scene, layout);
   const lines = drawLinks(canvas, scene, layout);
   const arrows = scene.messages.flatMap((message) => arrowFor(message, layout));
   for (const { path } of arrows) drawPath(canvas, path, "dotted", "frame");
   const reservedCells = arrows.flatMap(({ path }) => path.map(cellAt));
   if (scene.isAnimated === true && layout.client !== null) {
-    reservedCells.push(...cellsAround(layout.client));
+    reservedCells.push(...cellsAboveAndBelow(layout.client));
   }
   // Place labels before arrowheads: the arrowheads move, and would make the labels jump between
   // frames.
@@ -53,23 +58,23 @@ export function diagramLines(
  * The cells just above and below the client's box. They are kept free, because a label there would
  * seem to belong to the client.
  */
-function cellsAround({ x, y, width }: Rect): Point[] {
+function cellsAboveAndBelow({ x, y, width }: Rect): Point[] {
   return [y - 1, y + 1].map((row) => ({ x: x + Math.floor(width / 2), y: row }));
 }
 
 /** Draws a heading above each side of a partition, and a wall between the sides. */
-function drawSides(canvas: Canvas, scene: Scene, { regions }: Layout): void {
-  if (regions.length === 0) return drawSummary(canvas, scene.sides);
+function drawPartitionSides(canvas: Canvas, scene: Scene, { regions }: Layout): void {
+  if (regions.length === 0) return drawPartitionSummary(canvas, scene.partitionSides);
   for (const [at, { x, width, side }] of regions.entries()) {
     const previousRegion = regions[at - 1];
     if (previousRegion !== undefined) {
       drawWall(canvas, Math.floor((previousRegion.x + previousRegion.width + x) / 2));
     }
     if (side === null) continue;
-    const texts = side.hasQuorum
+    const headingsLongestFirst = side.hasQuorum
       ? ["this side has a quorum", "quorum"]
       : ["✗ no quorum: cannot commit", "✗ no quorum", "✗ no quor."];
-    const text = texts.find(({ length }) => length <= width) ?? "✗";
+    const text = headingsLongestFirst.find(({ length }) => length <= width) ?? "✗";
     const start = { x: x + Math.floor((width - text.length) / 2), y: 0 };
     canvas.write(start, text, side.hasQuorum ? "leader" : "bad");
   }
@@ -82,13 +87,14 @@ function drawWall(canvas: Canvas, x: number): void {
 }
 
 /** Names the side with the quorum, when there is no room to draw the sides apart. */
-function drawSummary(canvas: Canvas, sides: readonly SceneSide[]): void {
+function drawPartitionSummary(canvas: Canvas, sides: readonly SceneSide[]): void {
   if (sides.length === 0) return;
-  const quorum = sides.find(({ hasQuorum }) => hasQuorum);
-  const quorumText = quorum === undefined ? "✗ no quorum" : `quorum: ${quorum.nodes.join(" ")}`;
+  const quorumSide = sides.find(({ hasQuorum }) => hasQuorum);
+  const quorumText =
+    quorumSide === undefined ? "✗ no quorum" : `quorum: ${quorumSide.nodes.join(" ")}`;
   const text = shorten(`${sides.length} sides, ${quorumText}`, canvas.width);
   const x = Math.floor((canvas.width - cellsOf(text).length) / 2);
-  canvas.write({ x, y: 0 }, text, quorum === undefined ? "bad" : "warning");
+  canvas.write({ x, y: 0 }, text, quorumSide === undefined ? "bad" : "warning");
 }
 
 interface Arrow {
@@ -110,7 +116,7 @@ function arrowFor(message: SceneMessage, layout: Layout): Arrow[] {
 export function messageTone({ from, to, verdict, isRoutine }: SceneMessage): Tone {
   if (from === null || to === null) return "latency";
   if (isRoutine === true) return verdict === "request" ? "good" : "dim";
-  return TONES[verdict];
+  return TONE_BY_VERDICT[verdict];
 }
 
 /** Draws a message as an arrow that grows from its sender. */
@@ -123,7 +129,7 @@ function drawArrow(canvas: Canvas, { message, path, tone }: Arrow): void {
   drawGlyph(
     canvas,
     cellAlong(path, pathFraction),
-    isLost && message.progress >= 1 ? "✗" : arrowOf(path),
+    isLost && message.progress >= 1 ? "✗" : arrowheadOf(path),
     tone,
   );
 }
@@ -147,7 +153,12 @@ function labelArrow(
     })),
   ];
   for (const { text, reach } of attempts) {
-    const spot = nearestSpot(canvas, { ...middle, reach }, cellsOf(text).length + 2, reservedCells);
+    const spot = nearestSpot(
+      canvas,
+      { ...middle, maxDistance: reach },
+      cellsOf(text).length + 2,
+      reservedCells,
+    );
     if (spot === null) continue;
     canvas.write(spot, ` ${text} `, tone);
     return;
@@ -157,20 +168,23 @@ function labelArrow(
 /** The free place for `length` cells that is closest to `anchor` and leaves the arrow visible. */
 function nearestSpot(
   canvas: Canvas,
-  anchor: Point & { readonly reach: number },
+  anchor: Point & { readonly maxDistance: number },
   length: number,
   arrowCells: readonly Point[],
 ): Point | null {
   let best: Point | null = null;
-  let bestDistance = anchor.reach;
+  let bestDistance = anchor.maxDistance;
   for (let y = 0; y < canvas.height; y++) {
     const arrowCellsInRow = arrowCells.filter((cell) => cell.y === y);
     for (let x = 0; x + length <= canvas.width; x++) {
       const horizontalGap = Math.max(0, x - anchor.x, anchor.x - (x + length - 1));
-      const offCentre = Math.abs(x + length / 2 - anchor.x);
+      const offsetFromAnchor = Math.abs(x + length / 2 - anchor.x);
       const fromCanvasCentre = Math.abs(x + length / 2 - canvas.width / 2);
       const distance =
-        horizontalGap + 2.5 * Math.abs(y - anchor.y) + offCentre / 8 + fromCanvasCentre / 100;
+        horizontalGap +
+        2.5 * Math.abs(y - anchor.y) +
+        offsetFromAnchor / 8 +
+        fromCanvasCentre / 100;
       if (distance >= bestDistance || !canvas.isFree({ x, y }, length)) continue;
       if (arrowCellsInRow.some((cell) => cell.x >= x && cell.x < x + length)) continue;
       [best, bestDistance] = [{ x, y }, distance];

@@ -22,21 +22,21 @@ interface Lane {
 const TRAVEL_MIN_COLUMNS = 3;
 
 /**
- * Assigns the messages to lanes, at most `perNode` for each node. A request and its reply are both
- * drawn beside the node that receives the request. So a leader's broadcast is spread over its
- * followers' rows. If that node has no free lane, the message is drawn beside the other node
+ * Assigns the messages to lanes, at most `maxLanesPerNode` for each node. A request and its reply
+ * are both drawn beside the node that receives the request. So a leader's broadcast is spread over
+ * its followers' rows. If that node has no free lane, the message is drawn beside the other node
  * involved.
  */
 export function assignLanes(
   messages: readonly SceneMessage[],
-  perNode: number,
+  maxLanesPerNode: number,
 ): ReadonlyMap<NodeId, readonly Lane[]> {
   const lanes = new Map<NodeId, Lane[]>();
-  const place = (message: SceneMessage, isIncoming: boolean): boolean => {
+  const tryPlace = (message: SceneMessage, isIncoming: boolean): boolean => {
     const [id, peer] = isIncoming ? [message.to, message.from] : [message.from, message.to];
     if (id === null) return false;
     const nodeLanes = lanes.get(id) ?? [];
-    if (nodeLanes.length < perNode) {
+    if (nodeLanes.length < maxLanesPerNode) {
       lanes.set(id, [...nodeLanes, { message, isIncoming, peers: [peer ?? "client"] }]);
       return true;
     }
@@ -51,13 +51,13 @@ export function assignLanes(
   };
   for (const isRoutine of [false, true]) {
     const group = messages.filter((message) => (message.isRoutine === true) === isRoutine);
-    const unplaced = group.filter((message) => !place(message, belongsToReceiver(message)));
-    for (const message of unplaced) place(message, !belongsToReceiver(message));
+    const unplaced = group.filter((message) => !tryPlace(message, prefersReceiverLane(message)));
+    for (const message of unplaced) tryPlace(message, !prefersReceiverLane(message));
   }
   return lanes;
 }
 
-function belongsToReceiver({ from, to, verdict }: SceneMessage): boolean {
+function prefersReceiverLane({ from, to, verdict }: SceneMessage): boolean {
   return from === null || (to !== null && (verdict === "request" || verdict === "lost"));
 }
 
@@ -67,18 +67,23 @@ export function drawLane(canvas: Canvas, { x, y }: Point, width: number, lane: L
   const trackWidth = width - cellsOf(peers).length - 1;
   const isLost = message.verdict === "lost";
   const prefix = isLost ? "lost: " : "";
-  const fits = cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN_COLUMNS <= trackWidth;
+  const fullLabelFits =
+    cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN_COLUMNS <= trackWidth;
   const label = shortenLabel(
-    prefix + (fits ? message.label : (message.shortLabel ?? message.label)),
+    prefix + (fullLabelFits ? message.label : (message.shortLabel ?? message.label)),
     trackWidth - 1,
   );
-  const distance = trackWidth - 1 - cellsOf(label).length;
+  const travelColumns = trackWidth - 1 - cellsOf(label).length;
   const pathFraction =
     Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_PATH_FRACTION : 1);
-  const trail = "─".repeat(Math.round(pathFraction * distance));
+  const trail = "─".repeat(Math.round(pathFraction * travelColumns));
   const tip = isLost && message.progress >= 1 ? "✗" : isIncoming ? "◄" : "►";
   const arrow = isIncoming ? tip + label + trail : trail + label + tip;
   canvas.write({ x, y }, "╌".repeat(trackWidth), "frame");
-  canvas.write({ x: isIncoming ? x + distance - trail.length : x, y }, arrow, messageTone(message));
+  canvas.write(
+    { x: isIncoming ? x + travelColumns - trail.length : x, y },
+    arrow,
+    messageTone(message),
+  );
   canvas.write({ x: x + trackWidth + 1, y }, peers, "bold");
 }

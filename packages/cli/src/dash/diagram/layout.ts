@@ -10,7 +10,7 @@ interface BoxSize {
 }
 
 /** Largest first. */
-const BOXES: readonly BoxSize[] = [
+const BOX_SIZES: readonly BoxSize[] = [
   { width: 27, height: 6, gap: { x: 14, y: 4 } },
   { width: 21, height: 5, gap: { x: 8, y: 3 } },
   { width: 18, height: 4, gap: { x: 5, y: 2 } },
@@ -25,12 +25,12 @@ const BOXES: readonly BoxSize[] = [
  * The box sizes for the animated view of a cluster in slow mode (`up --slow`). These boxes must
  * have room for a count of votes or acknowledgements, so the gaps shrink before the widths do.
  */
-const ANIMATED_BOXES: readonly BoxSize[] = [
+const ANIMATED_BOX_SIZES: readonly BoxSize[] = [
   { width: 29, height: 4, gap: { x: 12, y: 3 } },
   { width: 27, height: 3, gap: { x: 12, y: 2 } },
   { width: 21, height: 3, gap: { x: 6, y: 2 } },
   { width: 21, height: 3, gap: { x: 3, y: 1 } },
-  ...BOXES.filter(({ height }) => height < 4),
+  ...BOX_SIZES.filter(({ height }) => height < 4),
 ];
 
 /**
@@ -44,9 +44,9 @@ const HEADING_GAP_MIN_ROWS = 22;
  * If a link passes behind a third node's box, up to this many smaller box sizes are tried to avoid
  * that.
  */
-const SHRINKS_MAX = 2;
+const SMALLER_BOX_TRIES_MAX = 2;
 /** In the animated view, the rows left between two boxes, so that a message can be seen to travel. */
-const FLIGHT_ROWS = 4;
+const ANIMATED_GAP_ROWS = 4;
 const CLIENT_WIDTH = 10;
 const CURVE_SAMPLES = 240;
 
@@ -71,7 +71,7 @@ export interface Layout {
    * How many links between nodes of the same ring pass behind a third node's box. Such a link
    * misleads, because it appears to end at that third node.
    */
-  readonly hiddenLinks: number;
+  readonly obstructedLinkCount: number;
 }
 
 interface Group {
@@ -82,48 +82,57 @@ interface Group {
 /** Places the largest boxes that fit; null if even the smallest do not. */
 export function layOut(scene: Scene, width: number, height: number): Layout | null {
   const headingRows = height >= HEADING_GAP_MIN_ROWS ? 2 : 1;
-  const top = scene.sides.length > 0 ? headingRows : 0;
+  const top = scene.partitionSides.length > 0 ? headingRows : 0;
   const area = { x: 0, y: top, width, height: height - top };
   const singleGroup = [{ ids: scene.nodes.map(({ id }) => id), side: null }];
   // In a partition, first try one ring per side, even if that needs smaller boxes. Fall back to one
   // ring for all nodes.
-  for (const groups of scene.sides.length > 0 ? [groupsOf(scene), singleGroup] : [singleGroup]) {
+  for (const groups of scene.partitionSides.length > 0
+    ? [groupsOf(scene), singleGroup]
+    : [singleGroup]) {
     const fitting: Layout[] = [];
-    for (const box of scene.isAnimated === true ? ANIMATED_BOXES : BOXES) {
+    for (const box of scene.isAnimated === true ? ANIMATED_BOX_SIZES : BOX_SIZES) {
       // A layout already fits, and smaller boxes are only being tried to keep links from passing
       // behind them. That is not worth one-row boxes, which have no room for the node's role.
       if (fitting.length > 0 && box.height === 1) break;
-      const layout = place(groups, area, box, scene);
-      if (layout !== null && (layout.hiddenLinks === 0 || scene.isAnimated === true)) return layout;
-      if (layout !== null && fitting.push(layout) > SHRINKS_MAX) break;
+      const layout = layOutWithBoxSize(groups, area, box, scene);
+      if (layout !== null && (layout.obstructedLinkCount === 0 || scene.isAnimated === true)) {
+        return layout;
+      }
+      if (layout !== null && fitting.push(layout) > SMALLER_BOX_TRIES_MAX) break;
     }
     if (fitting[0] !== undefined) return fitting[0];
   }
   return null;
 }
 
-function groupsOf({ nodes, sides }: Scene): Group[] {
-  const sideOf = (id: NodeId) => sides.find((side) => side.nodes.includes(id)) ?? null;
-  return [...sides, null]
+function groupsOf({ nodes, partitionSides }: Scene): Group[] {
+  const sideOf = (id: NodeId) => partitionSides.find((side) => side.nodes.includes(id)) ?? null;
+  return [...partitionSides, null]
     .map((side) => ({ side, ids: nodes.map(({ id }) => id).filter((id) => sideOf(id) === side) }))
     .filter(({ ids }) => ids.length > 0);
 }
 
-function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene): Layout | null {
+function layOutWithBoxSize(
+  groups: readonly Group[],
+  area: Rect,
+  box: BoxSize,
+  scene: Scene,
+): Layout | null {
   const regions = regionsOf(groups, area, box);
   const boxes = new Map<NodeId, Rect>();
-  let hiddenLinkCount = 0;
+  let obstructedLinkCount = 0;
   for (const [at, { ids }] of groups.entries()) {
     const ring = layOutRing(regions[at] ?? area, ids.length, box, scene.isAnimated === true);
     if (ring === null) return null;
     for (const [index, rect] of ring.entries()) boxes.set(ids[index] ?? "", rect);
-    hiddenLinkCount += countHiddenLinks(ring);
+    obstructedLinkCount += countObstructedLinks(ring);
   }
   const layout = {
     boxes,
     client: null,
     regions: groups.length > 1 ? regions : [],
-    hiddenLinks: hiddenLinkCount,
+    obstructedLinkCount: obstructedLinkCount,
   };
   if (!scene.hasClient) return layout;
   if (scene.isAnimated === true) {
@@ -157,7 +166,7 @@ function placeClientInMiddle(area: Rect, nodeBoxes: readonly Rect[]): Rect | nul
     height: 1,
   }));
   const findSpotWithRowGap = (y: number) =>
-    spots.find((spot) => isClear(spot, nodeBoxes, { x: 2, y }));
+    spots.find((spot) => keepsGapFromAll(spot, nodeBoxes, { x: 2, y }));
   return findSpotWithRowGap(1) ?? findSpotWithRowGap(0) ?? null;
 }
 
@@ -168,10 +177,10 @@ function placeClientInMiddle(area: Rect, nodeBoxes: readonly Rect[]): Rect | nul
 function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[] {
   const dividerWidth = box.height > 2 ? 3 : 1;
   const spareWidth = area.width + dividerWidth - groups.length * (box.width + dividerWidth);
-  const total = groups.reduce((sum, group) => sum + weightOf(group), 0);
+  const total = groups.reduce((sum, group) => sum + spareWidthWeight(group), 0);
   let x = area.x;
   return groups.map((group) => {
-    const width = box.width + Math.floor((spareWidth * weightOf(group)) / total);
+    const width = box.width + Math.floor((spareWidth * spareWidthWeight(group)) / total);
     const region = { ...area, x, width, side: group.side };
     x += width + dividerWidth;
     return region;
@@ -182,7 +191,7 @@ function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[]
  * A side's share of the spare width. One or two nodes need no ring, and so hardly more width than
  * one box.
  */
-function weightOf({ ids }: Group): number {
+function spareWidthWeight({ ids }: Group): number {
   return ids.length <= 2 ? ids.length / 2 : ids.length;
 }
 
@@ -191,28 +200,28 @@ function layOutRing(area: Rect, count: number, box: BoxSize, isAnimated: boolean
   // Limit the height, so that a few nodes are not spread to the edges of a large area.
   const height = Math.min(
     area.height,
-    Math.max(2, count) * (box.height + (isAnimated ? FLIGHT_ROWS : box.gap.y)),
+    Math.max(2, count) * (box.height + (isAnimated ? ANIMATED_GAP_ROWS : box.gap.y)),
   );
-  const roundedRingWidth = Math.min(
+  const preferredRingWidth = Math.min(
     area.width,
     Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)),
   );
   let fallback: Rect[] | null = null;
   for (const width of isAnimated
     ? [Math.min(area.width, 4 * box.width)]
-    : [roundedRingWidth, area.width]) {
+    : [preferredRingWidth, area.width]) {
     const extent = { x: width - box.width, y: height - box.height };
     const left = area.x + Math.floor((area.width - width) / 2);
     const top = area.y + Math.floor((area.height - height) / 2);
-    for (const shape of shapesOf(count, extent, box)) {
-      const rects = stretch(shape, extent).map(({ x, y }) => ({
+    for (const shape of candidateArrangements(count, extent, box)) {
+      const rects = scaleToExtent(shape, extent).map(({ x, y }) => ({
         x: left + x,
         y: top + y,
         width: box.width,
         height: box.height,
       }));
-      if (!rects.every((rect, at) => isClear(rect, rects.slice(0, at), box.gap))) continue;
-      if (countHiddenLinks(rects) === 0) return rects;
+      if (!rects.every((rect, at) => keepsGapFromAll(rect, rects.slice(0, at), box.gap))) continue;
+      if (countObstructedLinks(rects) === 0) return rects;
       fallback ??= rects;
     }
   }
@@ -220,9 +229,9 @@ function layOutRing(area: Rect, count: number, box: BoxSize, isAnimated: boolean
 }
 
 /** Arrangements of `count` points, best first. */
-function* shapesOf(count: number, extent: Point, box: BoxSize): Generator<Point[]> {
+function* candidateArrangements(count: number, extent: Point, box: BoxSize): Generator<Point[]> {
   const polygon = (turn: number): Point[] =>
-    Array.from({ length: count }, (_, at) => onCurve(turn + at / count, 1));
+    Array.from({ length: count }, (_, at) => pointOnRing(turn + at / count, 1));
   if (count === 2) yield polygon(-0.25);
   yield polygon(0);
   yield spacedEvenly(count, extent, box, 0);
@@ -234,7 +243,7 @@ function* shapesOf(count: number, extent: Point, box: BoxSize): Generator<Point[
  * A point on the unit circle. `turn` is the fraction of a full turn, clockwise from the top. A
  * `roundness` below 1 bends the circle towards a square.
  */
-function onCurve(turn: number, roundness: number): Point {
+function pointOnRing(turn: number, roundness: number): Point {
   const bend = (value: number): number =>
     Math.abs(value) < 1e-9 ? 0 : Math.sign(value) * Math.abs(value) ** roundness;
   return { x: bend(Math.sin(2 * Math.PI * turn)), y: bend(-Math.cos(2 * Math.PI * turn)) };
@@ -246,7 +255,7 @@ function onCurve(turn: number, roundness: number): Point {
  */
 function spacedEvenly(count: number, extent: Point, box: BoxSize, offset: number): Point[] {
   const curve = Array.from({ length: CURVE_SAMPLES + 1 }, (_, at) =>
-    onCurve(at / CURVE_SAMPLES, 0.7),
+    pointOnRing(at / CURVE_SAMPLES, 0.7),
   );
   let length = 0;
   const distances = curve.map((point, at) => {
@@ -264,7 +273,7 @@ function spacedEvenly(count: number, extent: Point, box: BoxSize, offset: number
 }
 
 /** Scales the points to whole cells from 0 to `extent`. */
-function stretch(points: readonly Point[], extent: Point): Point[] {
+function scaleToExtent(points: readonly Point[], extent: Point): Point[] {
   const scale = (axis: "x" | "y", value: number): number => {
     const values = points.map((point) => point[axis]);
     const [min, max] = [Math.min(...values), Math.max(...values)];
@@ -306,14 +315,14 @@ function placeClientInCorner(
       : []),
   ].map(({ x, y }) => ({ x, y, width: size.width, height: size.height }));
   const gap = { x: box.gap.x, y: Math.min(1, box.gap.y) };
-  const free = spots.filter((spot) => isClear(spot, nodeBoxes, gap));
+  const free = spots.filter((spot) => keepsGapFromAll(spot, nodeBoxes, gap));
   const unobstructedSpot = free.find(
     (spot) => leader !== undefined && !isLineObstructed(spot, leader, nodeBoxes),
   );
   return unobstructedSpot ?? free[0] ?? null;
 }
 
-function isClear(rect: Rect, others: readonly Rect[], gap: Point): boolean {
+function keepsGapFromAll(rect: Rect, others: readonly Rect[], gap: Point): boolean {
   return others.every(
     (other) =>
       rect.x >= other.x + other.width + gap.x ||
@@ -330,7 +339,7 @@ function isLineObstructed(from: Rect, to: Rect, boxes: readonly Rect[]): boolean
 }
 
 /** How many of the links between `boxes` pass behind a third box. */
-function countHiddenLinks(boxes: readonly Rect[]): number {
+function countObstructedLinks(boxes: readonly Rect[]): number {
   return boxes.flatMap((from, at) =>
     boxes.slice(at + 1).filter((to) => isLineObstructed(from, to, boxes)),
   ).length;

@@ -1,4 +1,4 @@
-import { compactCount, milliseconds } from "../text/format.ts";
+import { compactCount, compactLatency } from "../text/format.ts";
 import type { Tone } from "../text/paint.ts";
 import type { Canvas, Rect } from "./canvas.ts";
 import type { Layout } from "./layout.ts";
@@ -7,8 +7,8 @@ import {
   cellAlong,
   drawPath,
   drawLabel,
-  spotsBeside,
-  spotsOn,
+  labelPositionsBeside,
+  labelPositionsOn,
   drawGlyph,
   type Path,
   pathBetween,
@@ -17,7 +17,7 @@ import {
 import type { Scene, SceneLink, SceneNode } from "./scene.ts";
 
 /** Both directions between two nodes. `forward` leads from `a` to `b`. */
-interface Pair {
+interface NodePair {
   readonly a: SceneNode;
   readonly b: SceneNode;
   readonly forward: SceneLink | undefined;
@@ -43,15 +43,20 @@ export interface Line extends LineStyle {
   readonly to: Rect;
 }
 
-const RANKS = { idle: 0, traffic: 1, vote: 2, impaired: 3, cut: 4, oneWayCut: 5 } as const;
+const DRAW_RANKS = { idle: 0, traffic: 1, vote: 2, impaired: 3, cut: 4, oneWayCut: 5 } as const;
 
-const IDLE: LineStyle = { rank: RANKS.idle, stroke: "dotted", tone: "frame", labels: [] };
+const IDLE_STYLE: LineStyle = {
+  rank: DRAW_RANKS.idle,
+  stroke: "dotted",
+  tone: "frame",
+  labels: [],
+};
 
 /** With more nodes than this, idle links are not drawn, because they would obscure the active ones. */
-const IDLE_LINKS_NODES_MAX = 7;
+const MAX_NODES_TO_DRAW_IDLE_LINKS = 7;
 
 /** From this rate on, a link carries more than heartbeats and is drawn thick. */
-const BUSY_PER_SECOND = 60;
+const BUSY_MESSAGES_PER_SECOND = 60;
 
 /** Draws a line for each pair of nodes that has something to show, and returns the lines. */
 export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] {
@@ -61,8 +66,8 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
     const [from, to] = ends.map(({ id }) => layout.boxes.get(id));
     if (style === null || from === undefined || to === undefined) return [];
     // A message in flight between the two nodes is drawn instead of the line.
-    const hasMessageInFlight = scene.messages.some((one) =>
-      ends.every(({ id }) => id === one.from || id === one.to),
+    const hasMessageInFlight = scene.messages.some((message) =>
+      ends.every(({ id }) => id === message.from || id === message.to),
     );
     return hasMessageInFlight ? [] : [{ ...style, to, path: pathBetween(from, to) }];
   });
@@ -74,14 +79,17 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
 /** Adds arrowheads and labels where there is room. */
 export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
   for (const { path, to, labels, tone, towards, rank } of lines.toReversed()) {
-    const spots = [...spotsOn(path), ...(rank >= RANKS.impaired ? spotsBeside(path) : [])];
+    const labelPositions = [
+      ...labelPositionsOn(path),
+      ...(rank >= DRAW_RANKS.impaired ? labelPositionsBeside(path) : []),
+    ];
     // Draw the arrowhead first, so that the label cannot take its cell.
     if (towards !== undefined) drawGlyph(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
-    drawLabel(canvas, spots, labels, tone);
+    drawLabel(canvas, labelPositions, labels, tone);
   }
 }
 
-function pairsOf({ nodes, links }: Scene): Pair[] {
+function pairsOf({ nodes, links }: Scene): NodePair[] {
   const linkOf = (from: SceneNode, to: SceneNode) =>
     links.find((link) => link.from === from.id && link.to === to.id);
   return nodes.flatMap((a, at) =>
@@ -89,7 +97,7 @@ function pairsOf({ nodes, links }: Scene): Pair[] {
   );
 }
 
-function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyle | null {
+function styleOf(pair: NodePair, scene: Scene, { regions, boxes }: Layout): LineStyle | null {
   const { a, b, forward, back } = pair;
   if ([a, b].some(({ role }) => role === "down" || role === "killed")) return null;
   if (forward?.state === "cut" && back?.state === "cut") {
@@ -98,7 +106,7 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
     // Draw no line between two sides of a partition: the divider between them represents all their
     // cut links.
     if (regionOf(a) !== regionOf(b)) return null;
-    return { rank: RANKS.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
+    return { rank: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
   }
   const boxHeight = boxes.get(a.id)?.height ?? 0;
   return (
@@ -109,15 +117,20 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
   );
 }
 
-function idleStyle({ a, b, forward, back }: Pair, { nodes, isAnimated }: Scene): LineStyle | null {
+function idleStyle(
+  { a, b, forward, back }: NodePair,
+  { nodes, isAnimated }: Scene,
+): LineStyle | null {
   // In the animated view, omit links between followers: they carry no messages, and would distract
   // from the messages in flight.
   if (isAnimated === true && a.role === "follower" && b.role === "follower") return null;
   if (a.role === "unknown" || b.role === "unknown") return null;
-  return (forward ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
+  return (forward ?? back) !== undefined && nodes.length <= MAX_NODES_TO_DRAW_IDLE_LINKS
+    ? IDLE_STYLE
+    : null;
 }
 
-function faultStyle({ a, b, forward, back }: Pair): LineStyle | null {
+function faultStyle({ a, b, forward, back }: NodePair): LineStyle | null {
   const links = [forward, back].filter((link) => link !== undefined);
   const cut = links.find(({ state }) => state === "cut");
   if (cut !== undefined) {
@@ -125,7 +138,7 @@ function faultStyle({ a, b, forward, back }: Pair): LineStyle | null {
     const labels = [`✗ ${direction} cut`, `✗${direction}`, "✗"];
     // The arrowhead shows the direction that still works.
     return {
-      rank: RANKS.oneWayCut,
+      rank: DRAW_RANKS.oneWayCut,
       stroke: "dashed",
       tone: "bad",
       towards: cut === forward ? a : b,
@@ -133,30 +146,30 @@ function faultStyle({ a, b, forward, back }: Pair): LineStyle | null {
     };
   }
   if (links.some(({ state }) => state === "down")) {
-    const areKnown = [a, b].every(({ role }) => role !== "unknown" && role !== "paused");
-    return areKnown
-      ? { rank: RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
-      : IDLE;
+    const areBothResponsive = [a, b].every(({ role }) => role !== "unknown" && role !== "paused");
+    return areBothResponsive
+      ? { rank: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
+      : IDLE_STYLE;
   }
   const impairedLinks = links.filter((link) => describeImpairment(link, "") !== "");
-  const [first] = impairedLinks;
-  if (first === undefined) return null;
+  const [firstImpairedLink] = impairedLinks;
+  if (firstImpairedLink === undefined) return null;
   const isSymmetric =
     impairedLinks.length === 2 &&
     new Set(impairedLinks.map((link) => describeImpairment(link, ""))).size === 1;
   const describe = (lossSuffix: string): string =>
     isSymmetric
-      ? describeImpairment(first, lossSuffix)
+      ? describeImpairment(firstImpairedLink, lossSuffix)
       : impairedLinks
           .map((link) => `→${link.to} ${describeImpairment(link, lossSuffix)}`)
           .join(" ");
   return {
-    rank: RANKS.impaired,
+    rank: DRAW_RANKS.impaired,
     stroke: impairedLinks.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
     tone: "warning",
     ...(forward?.isReplicating === true ? { towards: b } : {}),
     ...(back?.isReplicating === true ? { towards: a } : {}),
-    labels: [describe(" loss"), describe(""), describeImpairment(first, ""), "△"],
+    labels: [describe(" loss"), describe(""), describeImpairment(firstImpairedLink, ""), "△"],
   };
 }
 
@@ -168,25 +181,33 @@ function describeImpairment({ delayMs, lossRate }: SceneLink, lossSuffix: string
   ].join(" ");
 }
 
-function voteStyle({ a, b }: Pair): LineStyle | null {
+function voteStyle({ a, b }: NodePair): LineStyle | null {
   const candidate = [a, b].find(
     (node) => node.votes?.from.includes((node === a ? b : a).id) === true,
   );
   if (candidate === undefined) return null;
   const labels = [candidate.role === "preCandidate" ? "pre-vote" : "vote", "■"];
-  return { rank: RANKS.vote, stroke: "solid", tone: "good", towards: candidate, labels };
+  return { rank: DRAW_RANKS.vote, stroke: "solid", tone: "good", towards: candidate, labels };
 }
 
-function trafficStyle({ a, b, forward, back }: Pair, boxHeight: number): LineStyle | null {
+function trafficStyle({ a, b, forward, back }: NodePair, boxHeight: number): LineStyle | null {
   const link =
     [forward, back].find((one) => one?.isReplicating === true) ??
     (rateOf(forward) >= rateOf(back) ? forward : back);
   if (link === undefined || (link.isReplicating !== true && rateOf(link) === 0)) return null;
   const [sender, towards] = link === forward ? [a, b] : [b, a];
-  const stroke = rateOf(link) >= BUSY_PER_SECOND ? "thick" : "solid";
-  if (link.isReplicating !== true) return { rank: RANKS.traffic, stroke, tone: "dim", labels: [] };
+  const stroke = rateOf(link) >= BUSY_MESSAGES_PER_SECOND ? "thick" : "solid";
+  if (link.isReplicating !== true) {
+    return { rank: DRAW_RANKS.traffic, stroke, tone: "dim", labels: [] };
+  }
   const tone = sender.role === "leader" ? "good" : "warning";
-  return { rank: RANKS.traffic, stroke, tone, towards, labels: trafficLabels(link, boxHeight) };
+  return {
+    rank: DRAW_RANKS.traffic,
+    stroke,
+    tone,
+    towards,
+    labels: trafficLabels(link, boxHeight),
+  };
 }
 
 function rateOf(link: SceneLink | undefined): number {
@@ -200,10 +221,13 @@ function rateOf(link: SceneLink | undefined): number {
 function trafficLabels({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
   // Omit a rate of 0. The rate is measured over the last complete second, so just after an election
   // it is 0 even on a link that is now active.
-  const rate =
+  const rateLabels =
     perSecond === null || perSecond === 0 || boxHeight < 3
       ? []
       : [`${compactCount(Math.round(perSecond), 4)} msg/s`];
-  const delay = roundTripMs === null || boxHeight < 4 ? [] : [`${milliseconds(roundTripMs)}ms`];
-  return delay.length === 0 ? rate : [[...rate, ...delay].join(" "), ...rate];
+  const roundTripLabels =
+    roundTripMs === null || boxHeight < 4 ? [] : [`${compactLatency(roundTripMs)}ms`];
+  return roundTripLabels.length === 0
+    ? rateLabels
+    : [[...rateLabels, ...roundTripLabels].join(" "), ...rateLabels];
 }

@@ -17,7 +17,7 @@ export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
     links: rows.flatMap((from) =>
       rows.flatMap((to) => (from === to ? [] : toSceneLink(from, to, view.report.cuts))),
     ),
-    sides: sceneSides(
+    partitionSides: sceneSides(
       rows.map(({ id }) => id),
       rows.filter((row) => currentStatus(row) !== null).map(({ id }) => id),
       view.report.cuts,
@@ -33,7 +33,7 @@ function currentStatus({ isStale, status }: NodeRow): NodeStatus | null {
   return isStale ? null : status;
 }
 
-const NOTES: Partial<Readonly<Record<NodeCondition, string>>> = {
+const NOTE_BY_CONDITION: Partial<Readonly<Record<NodeCondition, string>>> = {
   staging: "catching up",
   retired: "removed",
   starting: "starting",
@@ -53,7 +53,7 @@ function toSceneNode(row: NodeRow, view: ClusterView, isFocused: boolean): Scene
     term: row.status?.currentTerm ?? null,
     lastIndex: row.status?.lastLogIndex ?? null,
     commitIndex: row.status?.commitIndex ?? null,
-    note: NOTES[row.condition] ?? noteOf(row, role),
+    note: NOTE_BY_CONDITION[row.condition] ?? noteOf(row, role),
     isFocused,
   };
   if (status === null) return { ...baseNode, votedFor: null, votes: null, electionTimer: null };
@@ -84,7 +84,9 @@ function roleOf(row: NodeRow, { rows }: ClusterView): SceneNode["role"] {
 function noteOf(row: NodeRow, role: SceneNode["role"]): string | null {
   if (role === "deposedLeader") return "cannot commit";
   const status = currentStatus(row);
-  if (status === null) return row.forMs === null ? null : `for ${compactDuration(row.forMs)}`;
+  if (status === null) {
+    return row.unavailableForMs === null ? null : `for ${compactDuration(row.unavailableForMs)}`;
+  }
   if (typeof status.storageLoss === "string") return "lost files";
   return status.storageState === "ok" ? null : `disk ${status.storageState}`;
 }
@@ -133,7 +135,7 @@ function toSceneLink(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): Scen
       lossRate: 1 - faults.reduce((deliveryRate, { dropRate }) => deliveryRate * (1 - dropRate), 1),
       perSecond: receiver?.peers.find(({ id }) => id === from.id)?.receivedPerSecond ?? null,
       roundTripMs: peer?.roundTripMs ?? null,
-      isReplicating: leads(sender, receiver),
+      isReplicating: isLeaderOf(sender, receiver),
     },
   ];
 }
@@ -147,27 +149,27 @@ function faultsAt(
 }
 
 /** Whether both nodes agree that the first leads the second. */
-function leads(leader: NodeStatus | null, follower: NodeStatus | null): boolean {
+function isLeaderOf(leader: NodeStatus | null, follower: NodeStatus | null): boolean {
   if (leader?.role !== "leader" || follower === null) return false;
   return follower.leaderId === leader.nodeId && follower.currentTerm === leader.currentTerm;
 }
 
 /**
  * The sides of a partition, and whether each has a quorum. Empty if there is no partition. A quorum
- * needs a majority in each of `groups`.
+ * needs a majority in each of `voterSets`.
  */
 export function sceneSides(
   ids: readonly NodeId[],
-  live: readonly NodeId[],
+  liveIds: readonly NodeId[],
   cuts: readonly LinkCut[],
-  groups: readonly (readonly NodeId[])[],
+  voterSets: readonly (readonly NodeId[])[],
 ): SceneSide[] {
   if (cuts.length === 0) return [];
   // Group the live nodes first, and then add each other node to a side. A node that does not reply
   // cannot report its cut links. If all nodes were grouped at once, the link between two such nodes
   // would look intact, and would merge their two sides.
-  const sides = partitionSides(live, cuts);
-  for (const id of ids.filter((one) => !live.includes(one))) {
+  const sides = partitionSides(liveIds, cuts);
+  for (const id of ids.filter((one) => !liveIds.includes(one))) {
     const side = sides.find((nodes) => partitionSides([nodes[0] ?? id, id], cuts).length === 1);
     if (side === undefined) sides.push([id]);
     else side.push(id);
@@ -175,8 +177,8 @@ export function sceneSides(
   if (sides.length < 2) return [];
   const hasQuorum = (nodes: readonly NodeId[]): boolean =>
     tolerableFailures(
-      groups,
-      nodes.filter((id) => live.includes(id)),
+      voterSets,
+      nodes.filter((id) => liveIds.includes(id)),
       cuts,
     ) >= 0;
   return sides

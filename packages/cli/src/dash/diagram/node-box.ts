@@ -14,46 +14,46 @@ interface RoleStyle {
   readonly frame: string;
 }
 
-const ROUND = "╭╮╰╯─│";
-const DOUBLE = "╔╗╚╝═║";
-const DASHED = "╭╮╰╯╌╎";
+const ROUNDED_FRAME = "╭╮╰╯─│";
+const DOUBLE_FRAME = "╔╗╚╝═║";
+const DASHED_FRAME = "╭╮╰╯╌╎";
 
 const ROLE_STYLES: Readonly<Record<SceneNode["role"], RoleStyle>> = {
-  leader: { glyph: "★", labels: ["LEADER"], tone: "leader", frame: DOUBLE },
+  leader: { glyph: "★", labels: ["LEADER"], tone: "leader", frame: DOUBLE_FRAME },
   deposedLeader: {
     glyph: "☆",
     labels: ["deposed LEADER", "old LEADER", "LEADER"],
     tone: "bad",
-    frame: DOUBLE,
+    frame: DOUBLE_FRAME,
   },
-  follower: { glyph: "●", labels: ["follower"], tone: "plain", frame: ROUND },
+  follower: { glyph: "●", labels: ["follower"], tone: "plain", frame: ROUNDED_FRAME },
   preCandidate: {
     glyph: "◔",
     labels: ["pre-candidate", "pre-vote", "pre"],
     tone: "warning",
-    frame: ROUND,
+    frame: ROUNDED_FRAME,
   },
-  candidate: { glyph: "◐", labels: ["candidate", "cand"], tone: "warning", frame: ROUND },
-  killed: { glyph: "✗", labels: ["killed"], tone: "bad", frame: DASHED },
-  down: { glyph: "✗", labels: ["down"], tone: "bad", frame: DASHED },
-  paused: { glyph: "‖", labels: ["paused"], tone: "warning", frame: DASHED },
-  unknown: { glyph: "?", labels: ["unknown"], tone: "dim", frame: DASHED },
+  candidate: { glyph: "◐", labels: ["candidate", "cand"], tone: "warning", frame: ROUNDED_FRAME },
+  killed: { glyph: "✗", labels: ["killed"], tone: "bad", frame: DASHED_FRAME },
+  down: { glyph: "✗", labels: ["down"], tone: "bad", frame: DASHED_FRAME },
+  paused: { glyph: "‖", labels: ["paused"], tone: "warning", frame: DASHED_FRAME },
+  unknown: { glyph: "?", labels: ["unknown"], tone: "dim", frame: DASHED_FRAME },
 };
 
 const MEMBER_GLYPHS = { voter: "●", learner: "◇", joining: "+", leaving: "-" } as const;
 
 /** An election timer gets the warning colour when less than this fraction of its timeout is left. */
-const TIMER_LOW = 0.35;
-const TIMER_LEVELS = "▁▂▃▄▅▆▇";
+const TIMER_WARNING_FRACTION = 0.35;
+const TIMER_LEVEL_GLYPHS = "▁▂▃▄▅▆▇";
 
 /** Draws a node with as much detail as `rect` has room for. */
 export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   if (rect.height < 3) return drawFramelessNode(canvas, node, rect);
   const { frame, tone } = ROLE_STYLES[node.role];
-  const edge = tone === "plain" ? (node.isFocused ? "accent" : "dim") : tone;
-  drawFrame(canvas, rect, frame, edge);
+  const borderTone = tone === "plain" ? (node.isFocused ? "accent" : "dim") : tone;
+  drawFrame(canvas, rect, frame, borderTone);
   drawTitle(canvas, node, rect);
-  if (node.internals !== undefined) return drawInternals(canvas, node, node.internals, rect);
+  if (node.internals !== undefined) return drawSlowModeDetails(canvas, node, node.internals, rect);
   const margin = rect.width >= 18 ? 2 : 1;
   const width = rect.width - 2 * margin;
   const body = bodyRows(node, width, rect.height - 2);
@@ -61,24 +61,25 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
     writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
   }
   const shownTexts = body.flat().map(([text]) => text);
-  const tag = [node.member === "voter" ? null : node.member, node.note].find(
+  const footerText = [node.member === "voter" ? null : node.member, node.note].find(
     (text) =>
       text !== null &&
       text.length <= rect.width - 4 &&
       !shownTexts.some((shown) => shown.includes(text)),
   );
-  const label: Span[] = typeof tag === "string" ? [[` ${tag} `, "warning"]] : [];
-  const freeWidth = rect.width - 2 - widthOfSpans(label);
-  const timer = rect.height < 6 && freeWidth > 2 ? timerSpans(node, freeWidth, edge) : [];
+  const footerSpans: Span[] =
+    typeof footerText === "string" ? [[` ${footerText} `, "warning"]] : [];
+  const freeWidth = rect.width - 2 - widthOfSpans(footerSpans);
+  const timer = rect.height < 6 && freeWidth > 2 ? timerSpans(node, freeWidth, borderTone) : [];
   const start = { x: rect.x + 1, y: rect.y + rect.height - 1 };
-  writeSpans(canvas, start, [...timer, ...label], rect.width - 2);
+  writeSpans(canvas, start, [...timer, ...footerSpans], rect.width - 2);
 }
 
 /**
  * Fills a node's box for a cluster in slow mode (`up --slow`). The box shows the node's role and
  * its count of votes or acknowledgements. The election timer is drawn in the bottom border.
  */
-function drawInternals(
+function drawSlowModeDetails(
   canvas: Canvas,
   node: SceneNode,
   { tally }: NodeInternals,
@@ -89,23 +90,25 @@ function drawInternals(
   const role = roleSpans(node, width, false);
   const isTall = rect.height > 3;
   const freeWidth = isTall ? width : width - widthOfSpans(role) - 1;
-  const details = tally === null ? noteVariants(node) : tallyVariants(tally);
-  const detail = details.find((spans) => widthOfSpans(spans) <= freeWidth) ?? [];
+  const detailVariants = tally === null ? noteVariants(node) : tallyVariants(tally);
+  const detail = detailVariants.find((spans) => widthOfSpans(spans) <= freeWidth) ?? [];
   const rows: Span[][] = isTall ? [role, detail] : [[...role, [" ", "plain"], ...detail]];
   for (const [row, spans] of rows.entries()) {
     writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
   }
   const start = { x: rect.x + 1, y: rect.y + rect.height - 1 };
-  writeSpans(canvas, start, timerBar(node, rect.width - 2), rect.width - 2);
+  writeSpans(canvas, start, slowModeTimerBar(node, rect.width - 2), rect.width - 2);
 }
 
 /** A bar that shows the time left until the node's election timeout, in slow mode. */
-export function timerBar({ internals }: SceneNode, width: number): Span[] {
+export function slowModeTimerBar({ internals }: SceneNode, width: number): Span[] {
   const timer = internals?.timer ?? null;
   if (timer === null) return [];
-  const share = Math.min(1, Math.max(0, timer.leftMs / timer.longestMs));
-  const bar = "━".repeat(Math.ceil(share * (width - 5)));
-  return [[`${bar} ${Math.ceil(timer.leftMs / 1000)}s `, share < 0.25 ? "warning" : "good"]];
+  const remainingFraction = Math.min(1, Math.max(0, timer.leftMs / timer.longestMs));
+  const bar = "━".repeat(Math.ceil(remainingFraction * (width - 5)));
+  return [
+    [`${bar} ${Math.ceil(timer.leftMs / 1000)}s `, remainingFraction < 0.25 ? "warning" : "good"],
+  ];
 }
 
 /**
@@ -115,7 +118,7 @@ export function timerBar({ internals }: SceneNode, width: number): Span[] {
 export function noteVariants({ votedFor, note, role, id }: SceneNode): Span[][] {
   if (note !== null) return [[[note, "warning"]]];
   if (role !== "follower" || votedFor === null || votedFor === id) return [];
-  return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
+  return ["voted for ", "voted "].map((prefix) => [[prefix + votedFor, "dim"]]);
 }
 
 /** Draws the box that represents the client that sent a write. */
@@ -134,8 +137,8 @@ function drawFrame(
   frame: string,
   style: CellStyle,
 ): void {
-  const across = frame.charAt(4).repeat(width - 2);
-  canvas.write({ x, y }, frame.charAt(0) + across + frame.charAt(1), style);
+  const horizontalEdge = frame.charAt(4).repeat(width - 2);
+  canvas.write({ x, y }, frame.charAt(0) + horizontalEdge + frame.charAt(1), style);
   for (let row = 1; row < height - 1; row++) {
     canvas.write(
       { x, y: y + row },
@@ -143,7 +146,7 @@ function drawFrame(
       style,
     );
   }
-  canvas.write({ x, y: y + height - 1 }, frame.charAt(2) + across + frame.charAt(3), style);
+  canvas.write({ x, y: y + height - 1 }, frame.charAt(2) + horizontalEdge + frame.charAt(3), style);
 }
 
 function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void {
@@ -163,8 +166,8 @@ function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void
  */
 export function termStyle({ role, term }: SceneNode): CellStyle {
   const { frame } = ROLE_STYLES[role];
-  if (term === null || frame === DASHED) return "dim";
-  return { term, fill: frame === DOUBLE ? "solid" : "open" };
+  if (term === null || frame === DASHED_FRAME) return "dim";
+  return { term, fill: frame === DOUBLE_FRAME ? "solid" : "open" };
 }
 
 function bodyRows(node: SceneNode, width: number, rows: number): (readonly Span[])[] {
@@ -201,14 +204,15 @@ function detailSpans({ note, votes, votedFor, id }: SceneNode, width: number): S
     return [[longText.length <= width ? longText : `voted ${votedFor}`, "dim"]];
   }
   const granted = votes.granted ?? votes.from.length;
-  const ballots: Span[] = [
+  const voteSpans: Span[] = [
     ["■".repeat(granted), "good"],
     ["□".repeat(Math.max(0, votes.needed - granted)), "dim"],
     [` ${formatVoteCount(votes)}`, "bold"],
   ];
-  const names = ` ${votes.from.join(" ")}`;
-  const fits = granted === votes.from.length && widthOfSpans(ballots) + names.length <= width;
-  return [...ballots, [fits ? names : " votes", "dim"]];
+  const voterNames = ` ${votes.from.join(" ")}`;
+  const fits =
+    granted === votes.from.length && widthOfSpans(voteSpans) + voterNames.length <= width;
+  return [...voteSpans, [fits ? voterNames : " votes", "dim"]];
 }
 
 function logSpans({ lastIndex, commitIndex }: SceneNode, width: number): Span[] {
@@ -222,7 +226,7 @@ function timerSpans({ electionTimer }: SceneNode, width: number, elapsedStyle: C
   if (electionTimer === null) return [];
   const remainingCells = Math.ceil(Math.min(1, Math.max(0, electionTimer)) * width);
   return [
-    ["━".repeat(remainingCells), electionTimer < TIMER_LOW ? "warning" : "good"],
+    ["━".repeat(remainingCells), electionTimer < TIMER_WARNING_FRACTION ? "warning" : "good"],
     ["─".repeat(width - remainingCells), elapsedStyle],
   ];
 }
@@ -231,24 +235,24 @@ function timerSpans({ electionTimer }: SceneNode, width: number, elapsedStyle: C
 function drawFramelessNode(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect): void {
   const { glyph, tone } = ROLE_STYLES[node.role];
   const term = node.term === null ? "" : `T${compactCount(node.term, 3)}`;
-  const mark = node.role === "follower" ? MEMBER_GLYPHS[node.member] : glyph;
+  const shownGlyph = node.role === "follower" ? MEMBER_GLYPHS[node.member] : glyph;
   const name = shortenName(node, width - term.length - 3);
   const level = Math.round(Math.min(1, Math.max(0, node.electionTimer ?? 0)) * 6);
-  const isLow = (node.electionTimer ?? 1) < TIMER_LOW;
+  const isLow = (node.electionTimer ?? 1) < TIMER_WARNING_FRACTION;
   const title: Span[] = [
-    [`${node.isFocused ? "▸" : " "}${mark}`, tone],
+    [`${node.isFocused ? "▸" : " "}${shownGlyph}`, tone],
     [`${name} `, tone === "plain" ? "bold" : tone],
     [term, termStyle(node)],
   ];
-  const extra: Span =
+  const votesOrTimer: Span =
     node.votes !== null && height === 1
       ? [` ${formatVoteCount(node.votes)}`, "warning"]
       : [
-          node.electionTimer === null ? "" : ` ${TIMER_LEVELS.charAt(level)}`,
+          node.electionTimer === null ? "" : ` ${TIMER_LEVEL_GLYPHS.charAt(level)}`,
           isLow ? "warning" : "good",
         ];
-  const fits = widthOfSpans([...title, extra]) <= width;
-  const rows = [fits ? [...title, extra] : title, roleSpans(node, width, true)];
+  const fits = widthOfSpans([...title, votesOrTimer]) <= width;
+  const rows = [fits ? [...title, votesOrTimer] : title, roleSpans(node, width, true)];
   for (const [row, spans] of rows.slice(0, height).entries()) {
     canvas.write({ x, y: y + row }, " ".repeat(width), "plain");
     const indent = Math.max(0, Math.floor((width - widthOfSpans(spans)) / 2));

@@ -2,7 +2,7 @@ import {
   type Canvas,
   cellAt,
   cellsOf,
-  DOTS,
+  DOTS_PER_CELL,
   type CellStyle,
   type Point,
   type Rect,
@@ -19,7 +19,7 @@ export function pathBetween(from: Rect, to: Rect): Path {
   // Always compute the path downwards, so that both directions round to the same dots.
   const isUpward = from.y > to.y || (from.y === to.y && from.x > to.x);
   if (isUpward) return pathBetween(to, from).toReversed();
-  const [start, end] = [middleOf(from), middleOf(to)];
+  const [start, end] = [centreInDots(from), centreInDots(to)];
   const steps = Math.ceil(Math.max(Math.abs(end.x - start.x), Math.abs(end.y - start.y)));
   const dots: Point[] = [];
   for (let step = 0; step < steps; step++) {
@@ -27,16 +27,16 @@ export function pathBetween(from: Rect, to: Rect): Path {
       x: Math.floor(start.x + ((end.x - start.x) * step) / steps),
       y: Math.floor(start.y + ((end.y - start.y) * step) / steps),
     };
-    if (!covers(from, cellAt(dot)) && !covers(to, cellAt(dot))) dots.push(dot);
+    if (!containsCell(from, cellAt(dot)) && !containsCell(to, cellAt(dot))) dots.push(dot);
   }
   return dots;
 }
 
-function middleOf({ x, y, width, height }: Rect): Point {
-  return { x: (x + width / 2) * DOTS.x, y: (y + height / 2) * DOTS.y };
+function centreInDots({ x, y, width, height }: Rect): Point {
+  return { x: (x + width / 2) * DOTS_PER_CELL.x, y: (y + height / 2) * DOTS_PER_CELL.y };
 }
 
-function covers(rect: Rect, { x, y }: Point): boolean {
+function containsCell(rect: Rect, { x, y }: Point): boolean {
   return x >= rect.x && x < rect.x + rect.width && y >= rect.y && y < rect.y + rect.height;
 }
 
@@ -46,12 +46,15 @@ export type Stroke = "dotted" | "dashed" | "solid" | "thick";
 /** Draws a line behind all text. */
 export function drawPath(canvas: Canvas, path: Path, stroke: Stroke, style: CellStyle): void {
   const { x: dx, y: dy } = directionOf(path);
-  const isFlat = Math.abs(dx) > Math.abs(dy);
+  const isMostlyHorizontal = Math.abs(dx) > Math.abs(dy);
   for (const [at, dot] of path.entries()) {
     if ((stroke === "dotted" && at % 4 !== 0) || (stroke === "dashed" && at % 6 > 2)) continue;
     canvas.plot(dot, style);
     if (stroke !== "thick") continue;
-    canvas.plot(isFlat ? { x: dot.x, y: dot.y + 1 } : { x: dot.x + 1, y: dot.y }, style);
+    canvas.plot(
+      isMostlyHorizontal ? { x: dot.x, y: dot.y + 1 } : { x: dot.x + 1, y: dot.y },
+      style,
+    );
   }
 }
 
@@ -62,7 +65,7 @@ function directionOf(path: Path): Point {
 }
 
 /** The arrowhead that points along the path. */
-export function arrowOf(path: Path): string {
+export function arrowheadOf(path: Path): string {
   const { x, y } = directionOf(path);
   if (Math.abs(x) > Math.abs(y)) return x > 0 ? "►" : "◄";
   return y > 0 ? "▼" : "▲";
@@ -74,7 +77,7 @@ export function arrowOf(path: Path): string {
  */
 export function arrowInto(path: Path, box: Rect): string {
   const y = cellAlong(path, 1)?.y ?? box.y;
-  if (box.height >= 3 || (y >= box.y && y < box.y + box.height)) return arrowOf(path);
+  if (box.height >= 3 || (y >= box.y && y < box.y + box.height)) return arrowheadOf(path);
   return y < box.y ? "▼" : "▲";
 }
 
@@ -95,15 +98,15 @@ export function drawGlyph(
 }
 
 /** The positions at which a label is tried, as fractions of the path's length. */
-const LABEL_SPOTS = [0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2] as const;
+const LABEL_PATH_FRACTIONS = [0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2] as const;
 
 /** The cells on which a label of the path can be centred, best first. */
-export function spotsOn(path: Path): Point[] {
-  return LABEL_SPOTS.flatMap((fraction) => cellAlong(path, fraction) ?? []);
+export function labelPositionsOn(path: Path): Point[] {
+  return LABEL_PATH_FRACTIONS.flatMap((fraction) => cellAlong(path, fraction) ?? []);
 }
 
 /** Cells just above and below the middle of a path, for a label that is longer than the path. */
-export function spotsBeside(path: Path): Point[] {
+export function labelPositionsBeside(path: Path): Point[] {
   const middle = cellAlong(path, 0.5);
   if (middle === null) return [];
   return [0, 2, -2, 4, -4, 6, -6].flatMap((right) =>
@@ -111,19 +114,19 @@ export function spotsBeside(path: Path): Point[] {
   );
 }
 
-/** Writes the first of `texts` that fits on one of `spots` without touching other text. */
+/** Writes the first of `texts` that fits on one of `positions` without touching other text. */
 export function drawLabel(
   canvas: Canvas,
-  spots: readonly Point[],
+  positions: readonly Point[],
   texts: readonly string[],
   style: CellStyle,
 ): void {
   for (const text of texts) {
     const padded = text.length > 1 ? ` ${text} ` : text;
     const { length } = cellsOf(padded);
-    const start = spots
+    const start = positions
       .map(({ x, y }) => ({ x: x - Math.floor(length / 2), y }))
-      .find((spot) => canvas.isFree(spot, length));
+      .find((position) => canvas.isFree(position, length));
     if (start === undefined) continue;
     canvas.write(start, padded, style);
     return;

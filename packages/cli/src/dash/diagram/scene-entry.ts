@@ -3,26 +3,26 @@ import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import { printable, truncate } from "../text/format.ts";
 import type { SceneEntry } from "./scene.ts";
 
-const NAME_COLUMNS = 12;
+const LABEL_MAX_COLUMNS = 12;
 
 /**
  * Caches each entry's label, truncated to fit. Measuring text is slow, and every frame draws the
  * labels in all nodes' logs.
  */
-const NAMES = new WeakMap<DescribedEntry, string>();
+const LABEL_CACHE = new WeakMap<DescribedEntry, string>();
 
 /**
  * Matches the filler entries with which `quorate lab` recreates the logs in the Raft paper's
  * figures.
  */
-const FIGURE_ENTRY = /^put log=\d/u;
+const FILLER_ENTRY_PATTERN = /^put log=\d/u;
 
 /**
- * How many terms `followsJoint` searches back. A configuration entry is drawn as C_new if the
- * previous configuration is a joint one (C_old,new). That joint entry can be from an earlier term,
- * if the leader changed between the two.
+ * How many terms `followsJointConfiguration` searches back. A configuration entry is drawn as C_new
+ * if the previous configuration is a joint one (C_old,new). That joint entry can be from an earlier
+ * term, if the leader changed between the two.
  */
-const TERMS_SEARCHED = 20;
+const JOINT_SEARCH_MAX_TERMS = 20;
 
 interface StoredEntry {
   readonly index: number;
@@ -41,20 +41,27 @@ type EntryLookup = (index: number, term: number) => DescribedEntry | undefined;
 export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntry {
   const { index, term } = stored;
   const entry = entryAt(index, term);
-  const unnamed = { index, term, name: null, stage: stageOf(stored, entry?.outcome) };
-  if (entry === undefined || FIGURE_ENTRY.test(entry.text)) return { ...unnamed, kind: "bare" };
+  const unlabelledEntry = { index, term, name: null, stage: stageOf(stored, entry?.outcome) };
+  if (entry === undefined || FILLER_ENTRY_PATTERN.test(entry.text)) {
+    return { ...unlabelledEntry, kind: "bare" };
+  }
   const { kind, text } = entry;
-  if (kind === "members" && followsJoint(stored, entryAt)) return { ...unnamed, kind: "new" };
-  if (kind === "noop" || kind === "joint" || kind === "members") return { ...unnamed, kind };
-  if (isBookkeeping(entry)) return unnamed;
-  const name = NAMES.get(entry) ?? truncate(printable(text.replace(/^put /u, "")), NAME_COLUMNS);
-  NAMES.set(entry, name);
-  return { ...unnamed, name };
+  if (kind === "members" && followsJointConfiguration(stored, entryAt)) {
+    return { ...unlabelledEntry, kind: "new" };
+  }
+  if (kind === "noop" || kind === "joint" || kind === "members") {
+    return { ...unlabelledEntry, kind };
+  }
+  if (isBookkeeping(entry)) return unlabelledEntry;
+  const name =
+    LABEL_CACHE.get(entry) ?? truncate(printable(text.replace(/^put /u, "")), LABEL_MAX_COLUMNS);
+  LABEL_CACHE.set(entry, name);
+  return { ...unlabelledEntry, name };
 }
 
-function followsJoint(stored: StoredEntry, entryAt: EntryLookup): boolean {
+function followsJointConfiguration(stored: StoredEntry, entryAt: EntryLookup): boolean {
   let [index, term] = [stored.index - 1, stored.term];
-  while (index > 0 && term >= stored.term - TERMS_SEARCHED) {
+  while (index > 0 && term >= stored.term - JOINT_SEARCH_MAX_TERMS) {
     const kind = entryAt(index, term)?.kind;
     if (kind === "joint" || kind === "members") return kind === "joint";
     if (kind === undefined) term -= 1;

@@ -16,9 +16,9 @@ export function leadersIn({ nodes }: Scene): SceneNode[] {
 }
 
 /** Describes the partition, or else the links that are cut, slow or lossy. Null if there are none. */
-export function networkFault({ sides, links }: Scene): string | null {
-  if (sides.length > 0) {
-    const names = sides.map(
+export function networkFault({ partitionSides, links }: Scene): string | null {
+  if (partitionSides.length > 0) {
+    const names = partitionSides.map(
       ({ nodes, hasQuorum }) => nodes.join(" ") + (hasQuorum ? "" : " (no quorum)"),
     );
     return `partitioned: ${names.join(" ╏ ")}`;

@@ -7,7 +7,7 @@ export interface Scene {
   readonly nodes: readonly SceneNode[];
   readonly links: readonly SceneLink[];
   /** Empty unless the cluster is partitioned. */
-  readonly sides: readonly SceneSide[];
+  readonly partitionSides: readonly SceneSide[];
   readonly messages: readonly SceneMessage[];
   readonly hasClient: boolean;
   /**

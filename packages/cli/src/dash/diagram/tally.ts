@@ -6,7 +6,11 @@
 import type { QuorumCount, Scene, Tally } from "./scene.ts";
 import type { Span } from "./spans.ts";
 
-export const SINGULAR = { votes: "vote", copies: "copy", confirmations: "confirmation" } as const;
+export const SINGULAR_NOUNS = {
+  votes: "vote",
+  copies: "copy",
+  confirmations: "confirmation",
+} as const;
 
 function progressSquares({ count, needed }: QuorumCount): Span[] {
   return [
@@ -24,7 +28,7 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
   const subject =
     of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNewConfig === undefined) {
-    const countText = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
+    const countText = ` ${count} ${count === 1 ? SINGULAR_NOUNS[of] : of}`;
     // The text says "known" because the count includes only the copies that were acknowledged to
     // the leader. The diagram may already show the entry on more nodes.
     const texts =
@@ -77,22 +81,22 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
  * for a majority during a joint configuration, the line lists the old and new voters instead.
  */
 export function tallyLineVariants({ nodes, joint = null }: Scene): Span[][] {
-  const counts = nodes.flatMap(({ id, internals }) => {
+  const nodeTallies = nodes.flatMap(({ id, internals }) => {
     const tally = internals?.tally ?? null;
     return tally === null ? [] : [{ id, variants: tallyVariants(tally, joint) }];
   });
-  if (counts.length === 0 && joint !== null) {
+  if (nodeTallies.length === 0 && joint !== null) {
     const voterSetsText = `C_old (${joint.old.join(" ")}) and C_new (${joint.new.join(" ")})`;
     return [
       [[`joint: needs majorities of ${voterSetsText}`, "bold"]],
       [[`joint: ${voterSetsText}`, "bold"]],
     ];
   }
-  const length = Math.max(0, ...counts.map(({ variants }) => variants.length));
-  return Array.from({ length }, (_, level) =>
-    counts.flatMap(({ id, variants }, at) => {
-      const name: Span[] = [[`${at === 0 ? "" : "   "}${id}: `, "bold"]];
-      return name.concat(variants[level] ?? variants.at(-1) ?? []);
+  const length = Math.max(0, ...nodeTallies.map(({ variants }) => variants.length));
+  return Array.from({ length }, (_, variantIndex) =>
+    nodeTallies.flatMap(({ id, variants }, at) => {
+      const nodeLabel: Span[] = [[`${at === 0 ? "" : "   "}${id}: `, "bold"]];
+      return nodeLabel.concat(variants[variantIndex] ?? variants.at(-1) ?? []);
     }),
   );
 }

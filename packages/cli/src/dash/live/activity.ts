@@ -20,12 +20,12 @@ export interface Activity {
    */
   readonly entryAt: (index: number, term: number, nodeId: NodeId) => DescribedEntry | undefined;
   /** For each node, the time up to which its trace has been read. If absent, all events are known. */
-  readonly readUntilMs?: ReadonlyMap<NodeId, number>;
+  readonly traceReadUntilMs?: ReadonlyMap<NodeId, number>;
   /**
    * A sentence that tells the user why a running node's messages cannot be shown. Null if none are
    * missing.
    */
-  readonly problem: string | null;
+  readonly missingMessagesNotice: string | null;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { LogEnd, LoggedEntry } from "../../playback/node-detail.ts";
+import type { LogTail, LoggedEntry } from "../../playback/node-detail.ts";
 import type { SceneEntry } from "../diagram/scene.ts";
 import { sceneEntry } from "../diagram/scene-entry.ts";
 import type { Activity, LiveEvent } from "./activity.ts";
@@ -20,12 +20,14 @@ function toSceneEntry(
     isCommitted: index <= commitIndex,
     isApplied: index <= lastApplied,
   };
-  if (kind === "command") return sceneEntry(stored, (...id) => entryAt(...id, nodeId));
+  if (kind === "command") {
+    return sceneEntry(stored, (...indexAndTerm) => entryAt(...indexAndTerm, nodeId));
+  }
   return { index, term, kind, name: null, stage: stored.isCommitted ? "committed" : "stored" };
 }
 
 export function sceneLog(
-  { log, lastApplied }: LogEnd,
+  { log, lastApplied }: LogTail,
   commitIndex: number,
   activity: Activity,
 ): SceneEntry[] {
@@ -43,7 +45,10 @@ export interface NamedEntry extends LoggedEntry {
  * The entries that the narration can mention. Leaves out internal entries, such as no-ops, and
  * commands whose content is not known yet.
  */
-export function namedEntries(entries: readonly LoggedEntry[], activity: Activity): NamedEntry[] {
+export function mentionableEntries(
+  entries: readonly LoggedEntry[],
+  activity: Activity,
+): NamedEntry[] {
   return entries.flatMap((entry): NamedEntry[] => {
     const { index, term } = entry;
     const { name, kind } = toSceneEntry(entry, activity);
@@ -70,7 +75,7 @@ export function entriesBetween(
 }
 
 /** The entries that a leader commits in this event. */
-export function committedBy(event: LiveEvent): LoggedEntry[] {
+export function entriesCommittedIn(event: LiveEvent): LoggedEntry[] {
   const { before, after, fact } = event;
   // Check the role before the event: a leader that commits its own removal steps down in the same
   // event.
@@ -80,7 +85,7 @@ export function committedBy(event: LiveEvent): LoggedEntry[] {
 }
 
 /** The entries that a leader appends in this event. */
-export function appendedBy(event: LiveEvent): LoggedEntry[] {
+export function entriesAppendedIn(event: LiveEvent): LoggedEntry[] {
   const { after, detail, detailBefore } = event;
   if (after.role !== "leader" || detail?.log === detailBefore?.log) return [];
   return entriesBetween(event, (detailBefore?.log.at(-1) ?? detailBefore?.snapshot)?.index ?? 0);

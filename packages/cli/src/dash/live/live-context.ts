@@ -8,7 +8,7 @@ import type { ObservedFacts } from "./observed-facts.ts";
  * How long an event counts as recent, so that the dashboard may still describe it in words. The
  * unit is the time that one message takes to arrive.
  */
-const RECENT_MESSAGE_DELAYS = 12;
+const RECENT_WINDOW_IN_MESSAGE_DELAYS = 12;
 
 /**
  * Everything known about the cluster at one moment, for drawing and narrating it. Each node's state
@@ -33,33 +33,35 @@ export function createLiveContext(activity: Activity, observed: ObservedFacts): 
   const events = activity.events.filter(({ atMs }) => atMs <= nowMs);
   const stateByNode = new Map<NodeId, LiveEvent>();
   for (const event of events) stateByNode.set(event.nodeId, event);
-  const runningNodes = nodes.flatMap(({ id, absence }) =>
-    absence === null ? (stateByNode.get(id) ?? []) : [],
+  const runningNodes = nodes.flatMap(({ id, unavailableReason }) =>
+    unavailableReason === null ? (stateByNode.get(id) ?? []) : [],
   );
   const leaders = runningNodes
     .filter(({ after }) => after.role === "leader")
     .toSorted((one, other) => other.after.term - one.after.term);
-  const [newest] = (runningNodes.length > 0 ? runningNodes : [...stateByNode.values()])
+  const [mostUpToDateNode] = (runningNodes.length > 0 ? runningNodes : [...stateByNode.values()])
     .filter(({ configuration }) => configuration.voters.length > 0)
     .toSorted((a, b) => b.after.lastIndex - a.after.lastIndex)
-    .toSorted((a, b) => lastTermOf(b) - lastTermOf(a));
+    .toSorted((a, b) => lastLogTermOf(b) - lastLogTermOf(a));
   return {
     ...activity,
     ...observed,
     events,
-    recentEvents: events.filter((one) => isRecent(one.atMs, observed) && !isIdleHeartbeat(one)),
+    recentEvents: events.filter(
+      (event) => isRecent(event.atMs, observed) && !isIdleHeartbeat(event),
+    ),
     stateByNode,
     runningNodes,
     leaders,
-    configuration: (leaders[0] ?? newest)?.configuration ?? null,
+    configuration: (leaders[0] ?? mostUpToDateNode)?.configuration ?? null,
   };
 }
 
 export function isRecent(atMs: number, { nowMs, messageDelayMs }: ObservedFacts): boolean {
-  return nowMs - atMs < RECENT_MESSAGE_DELAYS * messageDelayMs;
+  return nowMs - atMs < RECENT_WINDOW_IN_MESSAGE_DELAYS * messageDelayMs;
 }
 
-function lastTermOf({ detail }: LiveEvent): number {
+function lastLogTermOf({ detail }: LiveEvent): number {
   return (detail?.log.at(-1) ?? detail?.snapshot)?.term ?? 0;
 }
 
@@ -77,7 +79,7 @@ export function stateIfStillLeader(
 }
 
 /** The nodes of these events, sorted. */
-export function idsOf(events: readonly LiveEvent[]): NodeId[] {
+export function nodeIdsOf(events: readonly LiveEvent[]): NodeId[] {
   return [...new Set(events.map(({ nodeId }) => nodeId))].toSorted();
 }
 
@@ -127,7 +129,7 @@ export function countVoters(
  * link is not cut in either direction.
  */
 export function mayReach(id: NodeId, peer: NodeId, { links, nodes }: ObservedFacts): boolean {
-  const absence = nodes.find((node) => node.id === peer)?.absence ?? null;
+  const absence = nodes.find((node) => node.id === peer)?.unavailableReason ?? null;
   const isCut = links.some(
     ({ from, to, state }) =>
       state === "cut" && ((from === id && to === peer) || (from === peer && to === id)),

@@ -1,6 +1,6 @@
 import type { Scene } from "../diagram/scene.ts";
 import type { Activity } from "./activity.ts";
-import { entriesBetween, namedEntries } from "./entries.ts";
+import { entriesBetween, mentionableEntries } from "./entries.ts";
 import { animatedScene } from "./moving-scene.ts";
 import { chooseSentence } from "./narration/sentence.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
@@ -24,7 +24,7 @@ export function buildLiveFrame(activity: Activity, observed: ObservedFacts): Liv
   return {
     scene,
     sentence: chooseSentence(context, scene),
-    problem: activity.problem,
+    problem: activity.missingMessagesNotice,
     needsLogs: needsLogs(context),
   };
 }
@@ -46,7 +46,7 @@ function needsLogs(context: LiveContext): boolean {
     ),
   ];
   return (
-    namedEntries(entries, context).length > 0 ||
+    mentionableEntries(entries, context).length > 0 ||
     runningNodes.some(({ detail }) => (detail?.snapshot?.index ?? 0) > minCommitIndex) ||
     recentEvents.some(({ fact }) => fact.kind === "snapshot")
   );

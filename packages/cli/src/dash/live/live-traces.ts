@@ -7,7 +7,7 @@ import { observedFacts } from "./observed-facts.ts";
 import { type Inspector, TraceTailer } from "./trace-tailer.ts";
 
 /** The animation uses events up to this old. No election or write that it shows takes longer. */
-const WINDOW_MS = 30_000;
+const EVENT_MAX_AGE_MS = 30_000;
 const RETRY_MS = 1000;
 /**
  * An estimated clock skew below this is ignored. The skew is estimated from the timestamp of the
@@ -27,22 +27,22 @@ interface PollState {
  * can animate them. Other nodes are never polled.
  */
 export class LiveTraces {
-  readonly #inspect: (address: string) => Inspector;
+  readonly #inspectorFor: (address: string) => Inspector;
   readonly #nowMs: () => number;
-  readonly #nodes = new Map<string, PollState>();
+  readonly #pollStateByAddress = new Map<string, PollState>();
   /** For each node, when the last successful read of its trace began. */
   readonly #readUntilMs = new Map<NodeId, number>();
   #tailer: TraceTailer;
   #generation = 0;
 
-  constructor(inspect: (address: string) => Inspector, nowMs: () => number) {
-    this.#inspect = inspect;
+  constructor(inspectorFor: (address: string) => Inspector, nowMs: () => number) {
+    this.#inspectorFor = inspectorFor;
     this.#nowMs = nowMs;
     this.#tailer = new TraceTailer(nowMs);
   }
 
   get isPolling(): boolean {
-    return this.#nodes.size > 0;
+    return this.#pollStateByAddress.size > 0;
   }
 
   /**
@@ -52,52 +52,69 @@ export class LiveTraces {
   poll({ links, generation }: ClusterState): void {
     if (generation !== this.#generation) {
       this.#generation = generation;
-      this.#nodes.clear();
+      this.#pollStateByAddress.clear();
       this.#tailer = new TraceTailer(this.#nowMs);
     }
-    for (const address of this.#nodes.keys()) if (!links.has(address)) this.#nodes.delete(address);
-    for (const { address, status, verdict: linkState } of links.values()) {
+    for (const address of this.#pollStateByAddress.keys()) {
+      if (!links.has(address)) this.#pollStateByAddress.delete(address);
+    }
+    for (const { address, status, linkState } of links.values()) {
       if (status === null || !isSlow(status)) continue;
-      const node = this.#nodes.get(address) ?? { nextReadMs: 0, problem: null, bootIds: new Set() };
-      this.#nodes.set(address, node);
-      if (linkState !== "live" || status.members.length === 0) node.problem = null;
-      else if (node.nextReadMs <= this.#nowMs()) void this.#read(node, address, status);
+      const pollState = this.#pollStateByAddress.get(address) ?? {
+        nextReadMs: 0,
+        problem: null,
+        bootIds: new Set(),
+      };
+      this.#pollStateByAddress.set(address, pollState);
+      if (linkState !== "live" || status.members.length === 0) pollState.problem = null;
+      else if (pollState.nextReadMs <= this.#nowMs()) void this.#read(pollState, address, status);
     }
   }
 
   /** The animated frame for the time of `view`. Null unless the cluster runs in slow mode. */
-  at(view: ClusterView, selectedId: NodeId | null): LiveFrame | null {
+  frameFor(view: ClusterView, selectedId: NodeId | null): LiveFrame | null {
     if (!this.isPolling) return null;
-    const nodes = [...this.#nodes.values()];
+    const pollStates = [...this.#pollStateByAddress.values()];
     // Ignore a trace that can no longer be read, or that belongs to an earlier process. The node's
     // status is then used instead.
     const isCurrent = ({ nodeId }: NodeRecord): boolean => {
       const bootId = view.rows.find(({ id }) => id === nodeId)?.status?.bootId ?? "";
-      return nodes.some(({ problem, bootIds }) => problem === null && bootIds.has(bootId));
+      return pollStates.some(({ problem, bootIds }) => problem === null && bootIds.has(bootId));
     };
     const { records, entryAt } = this.#tailer;
-    const events = records.filter(isCurrent).flatMap((one) => eventsUntil(one, view.nowMs));
+    const events = records.filter(isCurrent).flatMap((record) => eventsUntil(record, view.nowMs));
     events.sort((one, other) => one.atMs - other.atMs);
-    const problem = nodes.find((node) => node.problem !== null)?.problem ?? null;
-    const activity = { events, entryAt, problem, readUntilMs: this.#readUntilMs };
+    const missingMessagesNotice = pollStates.find((node) => node.problem !== null)?.problem ?? null;
+    const activity = {
+      events,
+      entryAt,
+      missingMessagesNotice,
+      traceReadUntilMs: this.#readUntilMs,
+    };
     return buildLiveFrame(activity, observedFacts(view, selectedId));
   }
 
-  async #read(node: PollState, address: string, { nodeId, bootId }: NodeStatus): Promise<void> {
-    const isRetry = node.nextReadMs > 0;
+  async #read(
+    pollState: PollState,
+    address: string,
+    { nodeId, bootId }: NodeStatus,
+  ): Promise<void> {
+    const isRetry = pollState.nextReadMs > 0;
     const startMs = this.#nowMs();
-    node.nextReadMs = Infinity;
+    pollState.nextReadMs = Infinity;
     try {
-      await this.#tailer.read(nodeId, this.#inspect(address));
+      await this.#tailer.read(nodeId, this.#inspectorFor(address));
       this.#readUntilMs.set(nodeId, startMs);
-      node.bootIds.add(bootId);
-      node.problem = null;
-      node.nextReadMs = 0;
+      pollState.bootIds.add(bootId);
+      pollState.problem = null;
+      pollState.nextReadMs = 0;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       // Report only repeated failures: the first may just mean that the node was killed.
-      if (isRetry) node.problem = `${nodeId}'s messages are missing: cannot read its trace: ${why}`;
-      node.nextReadMs = this.#nowMs() + RETRY_MS;
+      if (isRetry) {
+        pollState.problem = `${nodeId}'s messages are missing: cannot read its trace: ${why}`;
+      }
+      pollState.nextReadMs = this.#nowMs() + RETRY_MS;
     }
   }
 }
@@ -106,15 +123,18 @@ export class LiveTraces {
  * A node's recent events, converted to the dashboard's clock. Includes the last event before the
  * window, which supplies the node's state.
  */
-function eventsUntil({ events, aheadMs }: NodeRecord, nowMs: number): TraceEvent[] {
-  if (aheadMs === null) return [];
-  const skewMs = Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;
+function eventsUntil({ detailedEvents, rawSkewMs }: NodeRecord, nowMs: number): TraceEvent[] {
+  if (rawSkewMs === null) return [];
+  const skewMs = Math.abs(rawSkewMs) < SKEW_MIN_MS ? 0 : rawSkewMs;
   const lastIndexAtOrBefore = (ms: number): number =>
-    events.findLastIndex(({ atMs }) => atMs - skewMs <= ms);
-  const recent = events.slice(
-    Math.max(0, lastIndexAtOrBefore(nowMs - WINDOW_MS)),
+    detailedEvents.findLastIndex(({ atMs }) => atMs - skewMs <= ms);
+  const recent = detailedEvents.slice(
+    Math.max(0, lastIndexAtOrBefore(nowMs - EVENT_MAX_AGE_MS)),
     lastIndexAtOrBefore(nowMs) + 1,
   );
-  const shifted = (event: TraceEvent): TraceEvent => ({ ...event, atMs: event.atMs - skewMs });
-  return skewMs === 0 ? recent : recent.map(shifted);
+  const toDashboardClock = (event: TraceEvent): TraceEvent => ({
+    ...event,
+    atMs: event.atMs - skewMs,
+  });
+  return skewMs === 0 ? recent : recent.map(toDashboardClock);
 }

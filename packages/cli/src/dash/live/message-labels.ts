@@ -1,8 +1,8 @@
 import type { AppendEntriesReply, InstallSnapshot } from "@quorate/wire";
 import type { LoggedEntry } from "../../playback/node-detail.ts";
-import type { Append, MessageFact, TraceEvent } from "../../playback/trace-event.ts";
+import type { AppendEntriesSummary, MessageFact, TraceEvent } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
-import { entriesBetween, namedEntries } from "./entries.ts";
+import { entriesBetween, mentionableEntries } from "./entries.ts";
 import { readIndexConfirmers, isClientRead, type LiveContext } from "./live-context.ts";
 
 /**
@@ -34,7 +34,7 @@ export function messageLabels(event: TraceEvent<MessageFact>, context: LiveConte
         ? nonRoutineLabels("pre-vote granted", "pre-vote")
         : nonRoutineLabels("pre-vote refused", "no pre-vote");
     case "InstallSnapshot":
-      return chunkLabels(message);
+      return snapshotChunkLabels(message);
     case "InstallSnapshotReply":
       if (message.lastIncludedIndex === 0) {
         return nonRoutineLabels(`rejected: term is ${message.term}`, "rejected");
@@ -51,13 +51,17 @@ export function messageLabels(event: TraceEvent<MessageFact>, context: LiveConte
   }
 }
 
-function chunkLabels({ lastIncludedIndex, offset, done }: InstallSnapshot): Labels {
+function snapshotChunkLabels({ lastIncludedIndex, offset, done }: InstallSnapshot): Labels {
   const chunk = done ? "last chunk" : "chunk";
   const part = offset === 0 && done ? `1-${lastIncludedIndex}` : chunk;
   return nonRoutineLabels(`InstallSnapshot ${part}`, "snapshot");
 }
 
-function appendLabels(message: Append, event: TraceEvent, context: LiveContext): Labels {
+function appendLabels(
+  message: AppendEntriesSummary,
+  event: TraceEvent,
+  context: LiveContext,
+): Labels {
   const { prevLogIndex, prevLogTerm, lastIndex, lastTerm, term } = message;
   if (lastIndex === prevLogIndex) return heartbeatLabels(message, event, context);
   if (lastIndex > prevLogIndex + 1) {
@@ -68,12 +72,10 @@ function appendLabels(message: Append, event: TraceEvent, context: LiveContext):
   // The entry is looked up in this node's log, so check its term too: a node that rejected the
   // message may have a different entry at that index.
   const sentEntries = entriesBetween(event, prevLogIndex, lastIndex).filter(
-    (one) => one.term === lastTerm,
+    (entry) => entry.term === lastTerm,
   );
-  const [{ name } = { name: sentEntries[0]?.kind === "noop" ? "no-op" : null }] = namedEntries(
-    sentEntries,
-    context,
-  );
+  const [{ name } = { name: sentEntries[0]?.kind === "noop" ? "no-op" : null }] =
+    mentionableEntries(sentEntries, context);
   if (name !== null) return nonRoutineLabels(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
   return {
     label: `AppendEntries ${lastIndex}`,
@@ -82,20 +84,25 @@ function appendLabels(message: Append, event: TraceEvent, context: LiveContext):
   };
 }
 
-function heartbeatLabels(message: Append, event: TraceEvent, context: LiveContext): Labels {
+function heartbeatLabels(
+  message: AppendEntriesSummary,
+  event: TraceEvent,
+  context: LiveContext,
+): Labels {
   const { previous, detail, fact } = event;
   if (fact.kind === "send" && previous?.type === "AppendEntries") {
     if (message.round > previous.round && readIndexConfirmers(detail, context) !== null) {
       return nonRoutineLabels("heartbeat: still leader?", "still leader?");
     }
-    const committed = namedEntries(
+    const lastNewlyCommitted = mentionableEntries(
       entriesBetween(event, previous.leaderCommit, message.leaderCommit),
       context,
     ).at(-1);
-    if (committed !== undefined) {
-      const isWriteAtCommitIndex = committed.isWrite && committed.index === message.leaderCommit;
+    if (lastNewlyCommitted !== undefined) {
+      const isWriteAtCommitIndex =
+        lastNewlyCommitted.isWrite && lastNewlyCommitted.index === message.leaderCommit;
       return nonRoutineLabels(
-        `commit ${isWriteAtCommitIndex ? committed.name : `up to ${message.leaderCommit}`}`,
+        `commit ${isWriteAtCommitIndex ? lastNewlyCommitted.name : `up to ${message.leaderCommit}`}`,
         "commit",
       );
     }
@@ -117,12 +124,12 @@ function successLabels(
   const confirmsReadRound =
     previous?.type === reply.type && round > previous.round && isReadRound(reply, context);
   if (confirmsReadRound) return nonRoutineLabels("confirmed");
-  const peerState = context.events.findLast(
+  const latestPeerEvent = context.events.findLast(
     ({ nodeId, atMs }) => nodeId === event.fact.peer && atMs <= event.atMs,
   );
   // If either log goes beyond matchIndex, avoid the label "ok", which would suggest that the logs
   // are equal.
-  return matchIndex < Math.max(event.after.lastIndex, peerState?.after.lastIndex ?? 0)
+  return matchIndex < Math.max(event.after.lastIndex, latestPeerEvent?.after.lastIndex ?? 0)
     ? { label: `matches up to ${matchIndex}`, shortLabel: `matches ${matchIndex}`, isRoutine: true }
     : { label: "ok", isRoutine: true };
 }
@@ -138,8 +145,8 @@ function isBookkeeping(
 ): boolean {
   return (
     entries.length > 0 &&
-    entries.every((one) => one.term === term && one.kind !== "noop") &&
-    namedEntries(entries, context).length === 0
+    entries.every((entry) => entry.term === term && entry.kind !== "noop") &&
+    mentionableEntries(entries, context).length === 0
   );
 }
 
@@ -162,9 +169,9 @@ function rejectionLabels({
   conflictTerm,
 }: AppendEntriesReply): Labels {
   if (conflictIndex === 0) return nonRoutineLabels(`rejected: term is ${term}`, "rejected");
-  const why =
+  const reason =
     conflictTerm === null
       ? `log ends at ${conflictIndex - 1}`
       : `${prevLogIndex} is of term ${conflictTerm}`;
-  return nonRoutineLabels(`rejected: ${why}`, "rejected");
+  return nonRoutineLabels(`rejected: ${reason}`, "rejected");
 }

@@ -12,7 +12,7 @@ import {
 } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
-import { appendedBy, committedBy, namedEntries } from "./entries.ts";
+import { entriesAppendedIn, entriesCommittedIn, mentionableEntries } from "./entries.ts";
 import { messageLabels } from "./message-labels.ts";
 import { type LiveContext, stateIfStillLeader } from "./live-context.ts";
 
@@ -31,7 +31,7 @@ const DURATION_FACTORS = {
 } as const;
 
 /** The fraction of its path that an arrow travels while the message's arrival is unconfirmed. */
-const UNCONFIRMED_PROGRESS = 0.75;
+const UNCONFIRMED_MAX_PROGRESS = 0.75;
 
 type MessageTraceEvent = LiveEvent & TraceEvent<MessageFact>;
 
@@ -50,20 +50,23 @@ export function messagesInFlight(context: LiveContext): SceneMessage[] {
   const eventsByMessage = Map.groupBy(messageEvents, messageKey);
   const messageByNodePair = new Map<string, SceneMessage>();
   for (const event of messageEvents) {
-    const ends = [event.nodeId, event.fact.peer].toSorted();
-    if (!ends.every((end) => nodes.some(({ id }) => id === end))) continue;
+    const nodePair = [event.nodeId, event.fact.peer].toSorted();
+    if (!nodePair.every((end) => nodes.some(({ id }) => id === end))) continue;
     const draw = event.fact.kind === "send" ? inFlightArrow : arrivedArrow;
     const message = draw(event, eventsByMessage.get(messageKey(event)) ?? [], context);
-    const existing = messageByNodePair.get(ends.join());
-    if (message === null || (existing !== undefined && rankOf(existing) > rankOf(message))) {
+    const existing = messageByNodePair.get(nodePair.join());
+    if (
+      message === null ||
+      (existing !== undefined && displayPriority(existing) > displayPriority(message))
+    ) {
       continue;
     }
-    messageByNodePair.set(ends.join(), message);
+    messageByNodePair.set(nodePair.join(), message);
   }
   return [...messageByNodePair.values()];
 }
 
-function rankOf({ isRoutine, progress }: SceneMessage): number {
+function displayPriority({ isRoutine, progress }: SceneMessage): number {
   return (isRoutine === true ? 0 : 2) + (progress < 1 ? 1 : 0);
 }
 
@@ -73,42 +76,46 @@ function arrowOf(event: MessageTraceEvent, progress: number, context: LiveContex
 }
 
 function arrivedArrow(
-  receipt: MessageTraceEvent,
+  receiveEvent: MessageTraceEvent,
   sameMessageEvents: readonly MessageTraceEvent[],
   context: LiveContext,
 ): SceneMessage | null {
-  if (context.nowMs - receipt.atMs >= DURATION_FACTORS.linger * context.messageDelayMs) return null;
-  const send = sameMessageEvents.findLast(
-    ({ fact, atMs }) => fact.kind === "send" && atMs < receipt.atMs,
+  if (context.nowMs - receiveEvent.atMs >= DURATION_FACTORS.linger * context.messageDelayMs) {
+    return null;
+  }
+  const sendEvent = sameMessageEvents.findLast(
+    ({ fact, atMs }) => fact.kind === "send" && atMs < receiveEvent.atMs,
   );
-  return arrowOf(send ?? receipt, 1, context);
+  return arrowOf(sendEvent ?? receiveEvent, 1, context);
 }
 
 function inFlightArrow(
-  send: MessageTraceEvent,
+  sendEvent: MessageTraceEvent,
   sameMessageEvents: readonly MessageTraceEvent[],
   context: LiveContext,
 ): SceneMessage | null {
   const { nowMs, messageDelayMs, links, nodes } = context;
-  const { atMs, arrivesAtMs } = send;
-  const { from, to } = messageEndpoints(send);
+  const { atMs, arrivesAtMs } = sendEvent;
+  const { from, to } = messageEndpoints(sendEvent);
   const ageMs = nowMs - atMs;
   if (typeof arrivesAtMs === "number") {
-    return nowMs < arrivesAtMs ? arrowOf(send, ageMs / (arrivesAtMs - atMs), context) : null;
+    return nowMs < arrivesAtMs ? arrowOf(sendEvent, ageMs / (arrivesAtMs - atMs), context) : null;
   }
-  const { absence } = nodes.find(({ id }) => id === to) ?? {};
-  if (absence === "down" || absence === "killed") return null;
+  const { unavailableReason } = nodes.find(({ id }) => id === to) ?? {};
+  if (unavailableReason === "down" || unavailableReason === "killed") return null;
   const { state = "up", delayMs = null } =
     links.find((one) => one.from === from && one.to === to) ?? {};
-  if (arrivesAtMs === null) return lostArrow(send, context);
+  if (arrivesAtMs === null) return lostArrow(sendEvent, context);
   if (sameMessageEvents.some((one) => one.fact.kind === "receive" && one.atMs > atMs)) return null;
-  if (state === "cut") return lostArrow(send, context);
-  return state === "up" ? unconfirmedArrow(send, messageDelayMs + (delayMs ?? 0), context) : null;
+  if (state === "cut") return lostArrow(sendEvent, context);
+  return state === "up"
+    ? unconfirmedArrow(sendEvent, messageDelayMs + (delayMs ?? 0), context)
+    : null;
 }
 
-function lostArrow(send: MessageTraceEvent, context: LiveContext): SceneMessage | null {
-  const progress = (context.nowMs - send.atMs) / context.messageDelayMs;
-  const arrow = arrowOf(send, progress, context);
+function lostArrow(sendEvent: MessageTraceEvent, context: LiveContext): SceneMessage | null {
+  const progress = (context.nowMs - sendEvent.atMs) / context.messageDelayMs;
+  const arrow = arrowOf(sendEvent, progress, context);
   return progress > DURATION_FACTORS.overdue || arrow.isRoutine === true
     ? null
     : { ...arrow, verdict: "lost" };
@@ -119,19 +126,22 @@ function lostArrow(send: MessageTraceEvent, context: LiveContext): SceneMessage 
  * received" rather than lost, because it may only be delayed.
  */
 function unconfirmedArrow(
-  send: MessageTraceEvent,
+  sendEvent: MessageTraceEvent,
   tripMs: number,
   context: LiveContext,
 ): SceneMessage | null {
-  const { nowMs, messageDelayMs, readUntilMs, stateByNode } = context;
+  const { nowMs, messageDelayMs, traceReadUntilMs, stateByNode } = context;
   const arrow = arrowOf(
-    send,
-    Math.min(UNCONFIRMED_PROGRESS, (nowMs - send.atMs) / tripMs),
+    sendEvent,
+    Math.min(UNCONFIRMED_MAX_PROGRESS, (nowMs - sendEvent.atMs) / tripMs),
     context,
   );
-  const dueMs = send.atMs + tripMs + (DURATION_FACTORS.overdue - 1) * messageDelayMs;
+  const dueMs = sendEvent.atMs + tripMs + (DURATION_FACTORS.overdue - 1) * messageDelayMs;
   if (nowMs < dueMs) return arrow;
-  if (!stateByNode.has(arrow.to ?? "") || (readUntilMs?.get(send.fact.peer) ?? nowMs) < dueMs) {
+  if (
+    !stateByNode.has(arrow.to ?? "") ||
+    (traceReadUntilMs?.get(sendEvent.fact.peer) ?? nowMs) < dueMs
+  ) {
     return null;
   }
   const shortLabel = "not received";
@@ -150,22 +160,25 @@ function unconfirmedArrow(
 export function clientMessages(context: LiveContext): SceneMessage[] {
   const { recentEvents, nowMs, messageDelayMs } = context;
   for (const event of recentEvents.toReversed()) {
-    const ageInDelays = (nowMs - event.atMs) / messageDelayMs;
-    if (ageInDelays > DURATION_FACTORS.clientShown) break;
+    const ageInMessageDelays = (nowMs - event.atMs) / messageDelayMs;
+    if (ageInMessageDelays > DURATION_FACTORS.clientShown) break;
     if (stateIfStillLeader(event, context) === undefined) continue;
     const { nodeId, fact, term } = event;
-    const progress = Math.min(1, ageInDelays / DURATION_FACTORS.clientTravel);
+    const progress = Math.min(1, ageInMessageDelays / DURATION_FACTORS.clientTravel);
     const label =
       fact.kind === "read"
         ? "read"
-        : namedEntries(appendedBy(event), context).findLast(({ isWrite }) => isWrite)?.name;
+        : mentionableEntries(entriesAppendedIn(event), context).findLast(({ isWrite }) => isWrite)
+            ?.name;
     if (label !== undefined) {
       return [{ from: null, to: nodeId, label, verdict: "request", progress }];
     }
     const isDone =
       fact.kind === "readDone"
         ? fact.isConfirmed
-        : namedEntries(committedBy(event), context).some((one) => one.isWrite && one.term === term);
+        : mentionableEntries(entriesCommittedIn(event), context).some(
+            (one) => one.isWrite && one.term === term,
+          );
     if (isDone) {
       return [
         {

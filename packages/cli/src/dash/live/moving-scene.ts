@@ -7,7 +7,7 @@ import type { ObservedNode } from "./observed-facts.ts";
 import type { LiveContext } from "./live-context.ts";
 import { tallyOf } from "./tally.ts";
 
-const UNKNOWN = {
+const UNKNOWN_RAFT_STATE = {
   role: "unknown",
   term: null,
   votedFor: null,
@@ -34,9 +34,11 @@ export function animatedScene(context: LiveContext): Scene {
     // Each message is animated individually, so a link needs no traffic indicators, and shows only
     // its faults.
     links: links.map((link) => ({ ...link, perSecond: null, isReplicating: false })),
-    sides: sceneSides(
+    partitionSides: sceneSides(
       ids,
-      context.nodes.filter(({ absence }) => absence === null).map(({ id }) => id),
+      context.nodes
+        .filter(({ unavailableReason }) => unavailableReason === null)
+        .map(({ id }) => id),
       links.filter(({ state }) => state === "cut"),
       isJoint ? [voters, votersOutgoing] : [voters],
     ),
@@ -48,14 +50,16 @@ export function animatedScene(context: LiveContext): Scene {
 }
 
 function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
-  const { id, absence, reported } = node;
+  const { id, unavailableReason, reported } = node;
   const { stateByNode, configuration, selectedId } = context;
-  const state = stateByNode.get(id)?.after ?? reported ?? UNKNOWN;
+  const state = stateByNode.get(id)?.after ?? reported ?? UNKNOWN_RAFT_STATE;
   const { term, lastIndex, commitIndex } = state;
   const role =
-    absence ??
-    (state.role === "leader" && isOutdated(term, context) ? "deposedLeader" : state.role);
-  const { votedFor, votes } = absence === null ? state : UNKNOWN;
+    unavailableReason ??
+    (state.role === "leader" && hasLaterTermHadLeader(term, context)
+      ? "deposedLeader"
+      : state.role);
+  const { votedFor, votes } = unavailableReason === null ? state : UNKNOWN_RAFT_STATE;
   const internals = nodeInternals(node, commitIndex, context);
   const { timer } = internals;
   return {
@@ -76,7 +80,7 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
 }
 
 /** Whether a later term is known to have had a leader. */
-function isOutdated(term: number | null, { stateByNode }: LiveContext): boolean {
+function hasLaterTermHadLeader(term: number | null, { stateByNode }: LiveContext): boolean {
   return [...stateByNode.values()].some(({ after, detail }) => {
     const knowsLeader =
       after.role === "leader" ||
@@ -112,16 +116,18 @@ function nodeInternals(
   commitIndex: number | null,
   context: LiveContext,
 ): NodeInternals {
-  const { id, absence, timer = null, reportedLog = NO_LOG } = node;
+  const { id, unavailableReason, timer = null, reportedLog = NO_LOG } = node;
   const state = context.stateByNode.get(id);
-  const logEnd = state?.detail ?? reportedLog;
+  const logTail = state?.detail ?? reportedLog;
   // One input to the Raft core can produce several trace events. `state.after` is the state after
   // the event being shown, but `state.detail` has the log after the last of those events. Drop the
   // entries that the later events appended.
   const lastIndex = state?.after.lastIndex ?? Infinity;
-  const log = sceneLog(logEnd, commitIndex ?? 0, context).filter(({ index }) => index <= lastIndex);
-  const durableState = { log, snapshot: logEnd.snapshot };
-  if (absence !== null) return { ...durableState, timer: null, tally: null };
+  const log = sceneLog(logTail, commitIndex ?? 0, context).filter(
+    ({ index }) => index <= lastIndex,
+  );
+  const durableState = { log, snapshot: logTail.snapshot };
+  if (unavailableReason !== null) return { ...durableState, timer: null, tally: null };
   if (state === undefined) return { ...durableState, timer, tally: null };
   const tally = tallyOf(state, context);
   if (state.after.role !== "leader") return { ...durableState, timer, tally };

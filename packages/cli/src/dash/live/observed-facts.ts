@@ -1,7 +1,7 @@
 import { isSlow, type NodeId, type NodeStatus } from "@quorate/wire";
 import { reportedTermAt } from "../../cluster/health/node-health.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
-import { ENTRIES_SHOWN, type LogEnd, type LoggedEntry } from "../../playback/node-detail.ts";
+import { ENTRIES_SHOWN, type LogTail, type LoggedEntry } from "../../playback/node-detail.ts";
 import { liveScene } from "../diagram/live-scene.ts";
 import type { SceneLink, SceneNode, NodeInternals } from "../diagram/scene.ts";
 
@@ -29,15 +29,15 @@ export interface ObservedFacts {
 export interface ObservedNode {
   readonly id: NodeId;
   /** Why the node is unavailable. Null if it is running and replies. */
-  readonly absence: (typeof UNAVAILABLE_REASONS)[number] | null;
+  readonly unavailableReason: (typeof UNAVAILABLE_REASONS)[number] | null;
   readonly note?: string | null;
   readonly timer?: NodeInternals["timer"];
   /**
-   * The node as the diagram would draw it from its status reply alone. This and `reportedLog` are
-   * used only if the node has no trace.
+   * The node as the diagram would draw it from its status reply alone. This and `logEndFromStatus`
+   * are used only if the node has no trace.
    */
   readonly reported?: SceneNode;
-  readonly reportedLog?: LogEnd;
+  readonly reportedLog?: LogTail;
 }
 
 export function observedFacts(view: ClusterView, selectedId: NodeId | null): ObservedFacts {
@@ -53,21 +53,26 @@ export function observedFacts(view: ClusterView, selectedId: NodeId | null): Obs
 
 function observedNode(reported: SceneNode, row: NodeRow | undefined): ObservedNode {
   const { id, role, electionTimer } = reported;
-  const absence = UNAVAILABLE_REASONS.find((one) => one === role) ?? null;
-  const node = { id, absence, reported, note: role === "deposedLeader" ? null : reported.note };
+  const unavailableReason = UNAVAILABLE_REASONS.find((one) => one === role) ?? null;
+  const node = {
+    id,
+    unavailableReason,
+    reported,
+    note: role === "deposedLeader" ? null : reported.note,
+  };
   const status = row?.status ?? null;
   if (status === null) return node;
   const leftMs = (electionTimer ?? 0) * (status.electionTimerMs ?? 0);
   const hasTimer = electionTimer !== null && isSlow(status);
   const timer = hasTimer ? { leftMs, longestMs: 2 * status.electionTimeoutMs } : null;
-  return { ...node, timer, reportedLog: reportedLog(status) };
+  return { ...node, timer, reportedLog: logEndFromStatus(status) };
 }
 
 /**
  * Rebuilds the end of a node's log from its status, which gives the entries' terms but not their
  * contents.
  */
-function reportedLog(status: NodeStatus): LogEnd {
+function logEndFromStatus(status: NodeStatus): LogTail {
   const { lastLogIndex, lastApplied, snapshotIndex } = status;
   const log: LoggedEntry[] = [];
   for (let index = Math.max(1, lastLogIndex - ENTRIES_SHOWN + 1); index <= lastLogIndex; index++) {

@@ -11,14 +11,14 @@ import type { Activity } from "./activity.ts";
  * The most trace events kept per node. In a five-node cluster started with `quorate up --slow`, an
  * idle leader produces this many in about eight minutes.
  */
-const EVENTS_MAX = 2000;
+const EVENTS_PER_NODE_MAX = 2000;
 const CACHED_ENTRIES_MAX = 5000;
 /**
  * The most trace pages that one read fetches. Without a limit a read might never end, because a
  * busy node can write pages as fast as they are fetched. The limit is higher than the number of
  * pages that a node keeps, so one read can still fetch a whole trace.
  */
-const PAGES_MAX = 48;
+const PAGES_PER_READ_MAX = 48;
 
 export type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "log">;
 
@@ -41,13 +41,16 @@ export class TraceTailer {
   readonly #logStateAtLastFetch = new Map<NodeId, string>();
 
   /**
-   * With `isWhole`, the tailer reads each node's whole trace, from its oldest page, and keeps every
-   * event. Otherwise it starts at the latest page and keeps only recent events.
+   * With `keepsWholeTrace`, the tailer reads each node's whole trace, from its oldest page, and
+   * keeps every event. Otherwise it starts at the latest page and keeps only recent events.
    */
-  constructor(nowMs: () => number, { isWhole = false }: { readonly isWhole?: boolean } = {}) {
+  constructor(
+    nowMs: () => number,
+    { isWhole: keepsWholeTrace = false }: { readonly isWhole?: boolean } = {},
+  ) {
     this.#nowMs = nowMs;
-    this.#keepsFullTrace = isWhole;
-    this.#traces = new ClusterTraces(isWhole ? Infinity : EVENTS_MAX);
+    this.#keepsFullTrace = keepsWholeTrace;
+    this.#traces = new ClusterTraces(keepsWholeTrace ? Infinity : EVENTS_PER_NODE_MAX);
   }
 
   get records(): readonly NodeRecord[] {
@@ -56,7 +59,7 @@ export class TraceTailer {
 
   /** Each node's events. */
   get eventsByNode(): EventsByNode {
-    return new Map(this.records.map(({ nodeId, events }) => [nodeId, events]));
+    return new Map(this.records.map(({ nodeId, detailedEvents }) => [nodeId, detailedEvents]));
   }
 
   readonly entryAt: Activity["entryAt"] = (index, term, nodeId) => {
@@ -81,16 +84,16 @@ export class TraceTailer {
       await this.#readPages(id, inspector);
       await this.#fetchEntryContents(id, inspector);
     };
-    const reading = this.#lastReadByNode.get(id)?.then(read, read) ?? read();
-    this.#lastReadByNode.set(id, reading);
-    return reading;
+    const queuedRead = this.#lastReadByNode.get(id)?.then(read, read) ?? read();
+    this.#lastReadByNode.set(id, queuedRead);
+    return queuedRead;
   }
 
   async #readPages(id: NodeId, inspector: Inspector): Promise<void> {
     const traces = this.#traces;
-    for (let pages = 0; pages < PAGES_MAX; pages++) {
-      const after = this.#cursors.get(id) ?? (this.#keepsFullTrace ? null : FROM_LATEST);
-      const { line, bootId, position, hasMore } = await inspector.trace(after);
+    for (let pages = 0; pages < PAGES_PER_READ_MAX; pages++) {
+      const cursor = this.#cursors.get(id) ?? (this.#keepsFullTrace ? null : FROM_LATEST);
+      const { line, bootId, position, hasMore } = await inspector.trace(cursor);
       const isFromExpectedNode = traces.addLine(Buffer.from(line).toString(), id);
       const problem = isFromExpectedNode ? traces.problems.get(id) : "it comes from another node";
       if (problem !== undefined) {
@@ -103,15 +106,15 @@ export class TraceTailer {
   }
 
   async #fetchEntryContents(id: NodeId, inspector: Inspector): Promise<void> {
-    const { after, detail } = this.eventsByNode.get(id)?.at(-1) ?? {};
-    if (after === undefined) return;
-    const state = [
-      after.lastIndex,
-      after.commitIndex,
+    const { after: stateAfterLastEvent, detail } = this.eventsByNode.get(id)?.at(-1) ?? {};
+    if (stateAfterLastEvent === undefined) return;
+    const logStateKey = [
+      stateAfterLastEvent.lastIndex,
+      stateAfterLastEvent.commitIndex,
       detail?.log.at(-1)?.term,
       detail?.lastApplied,
     ].join();
-    if (this.#logStateAtLastFetch.get(id) === state) return;
+    if (this.#logStateAtLastFetch.get(id) === logStateKey) return;
     const entryContents = this.#entryContents;
     for (const entry of await inspector.log(ENTRIES_SHOWN)) {
       const key = `${entry.index}@${entry.term}`;
@@ -125,7 +128,7 @@ export class TraceTailer {
         ),
       );
     }
-    this.#logStateAtLastFetch.set(id, state);
+    this.#logStateAtLastFetch.set(id, logStateKey);
     for (const key of [...entryContents.keys()].slice(0, -CACHED_ENTRIES_MAX)) {
       entryContents.delete(key);
     }

@@ -1,6 +1,6 @@
 import type { CellStyle } from "../diagram/canvas.ts";
 import type { SceneEntry } from "../diagram/scene.ts";
-import type { LegendSymbol } from "./legend.ts";
+import type { LegendSymbolId } from "./legend.ts";
 import { type GridLog, isConflict } from "./logs.ts";
 
 /**
@@ -14,14 +14,14 @@ export interface Cell {
   /** The cell's colour. */
   readonly style: CellStyle;
   /** The symbols in this cell that the legend must explain. */
-  readonly legendSymbols: readonly LegendSymbol[];
+  readonly legendSymbols: readonly LegendSymbolId[];
 }
 
 /**
  * The label of each kind of entry. A `bare` entry has no label, for example because its content is
  * unknown. Its cell shows only the term.
  */
-const KIND_NAMES = {
+const KIND_LABELS = {
   joint: "C_old,new",
   new: "C_new",
   members: "config",
@@ -29,11 +29,11 @@ const KIND_NAMES = {
   bare: null,
 } as const;
 
-const OUTCOMES = { applied: "✓", duplicate: " skipped", refused: " refused" } as const;
+const OUTCOME_SUFFIXES = { applied: "✓", duplicate: " skipped", refused: " refused" } as const;
 
 /** The cell that stands for a run of omitted entries. */
-export const FOLDED: Cell = { text: "…", style: "dim", legendSymbols: ["folded"] };
-const UNKNOWN: Cell = { text: "?", style: "dim", legendSymbols: ["unknown"] };
+export const OMITTED_ENTRIES_CELL: Cell = { text: "…", style: "dim", legendSymbols: ["folded"] };
+const UNKNOWN_ENTRY_CELL: Cell = { text: "?", style: "dim", legendSymbols: ["unknown"] };
 
 /** Whether the entry is a user's command or a step of a membership change. */
 export function isCommandOrMemberChange({ name, kind }: SceneEntry): boolean {
@@ -42,7 +42,7 @@ export function isCommandOrMemberChange({ name, kind }: SceneEntry): boolean {
 
 export function entryCell(log: GridLog, index: number, detail: Detail): Cell {
   const entry = log.entryAt(index);
-  if (entry === null) return UNKNOWN;
+  if (entry === null) return UNKNOWN_ENTRY_CELL;
   const { term, kind, stage } = entry;
   const isCommitted = index <= log.commitIndex;
   const isBookkeeping = !isCommandOrMemberChange(entry) && kind !== "bare";
@@ -59,14 +59,14 @@ export function entryCell(log: GridLog, index: number, detail: Detail): Cell {
   return { text, style: { term, fill: isCommitted ? "solid" : "open" }, legendSymbols };
 }
 
-type Label = readonly [text: string, ...signs: LegendSymbol[]];
+type Label = readonly [text: string, ...signs: LegendSymbolId[]];
 
 const NO_LABEL: Label = [""];
 
 function labelOf({ name, kind = "bare", stage }: SceneEntry, isCommitted: boolean): Label {
-  const text = name ?? KIND_NAMES[kind];
+  const text = name ?? KIND_LABELS[kind];
   if (text === null) return NO_LABEL;
   if (!isCommitted) return [` (${text})`, "uncommitted"];
   if (name === null || stage === "stored" || stage === "committed") return [` ${text}`];
-  return [` ${text}${OUTCOMES[stage]}`, stage];
+  return [` ${text}${OUTCOME_SUFFIXES[stage]}`, stage];
 }

@@ -1,6 +1,12 @@
 /* Chooses which log indexes fit into the grid that shows all nodes' logs, one row per node. */
 import { cellsOf } from "../diagram/canvas.ts";
-import { type Cell, type Detail, entryCell, FOLDED, isCommandOrMemberChange } from "./cells.ts";
+import {
+  type Cell,
+  type Detail,
+  entryCell,
+  OMITTED_ENTRIES_CELL,
+  isCommandOrMemberChange,
+} from "./cells.ts";
 import { type GridLog, isConflict } from "./logs.ts";
 
 /** A column of the grid. It covers the log indexes `from` to `to`, usually a single index. */
@@ -24,15 +30,15 @@ interface Style {
 }
 
 /** The width needed after the last column: its right border, and the nextIndex mark. */
-const END_WIDTH = 2;
-const FOLD_WIDTH = 2;
-const SNAPSHOT_WIDTH = "snapshot".length;
+const TRAILING_WIDTH = 2;
+const FOLDED_COLUMN_WIDTH = 2;
+const SNAPSHOT_LABEL_WIDTH = "snapshot".length;
 
 /** A grid narrower than this shows only the entries' terms. */
 const TEXT_LABELS_MIN_WIDTH = 24;
 
 export function gridWidth(columns: readonly Column[]): number {
-  return columns.reduce((sum, { width }) => sum + width + 1, END_WIDTH);
+  return columns.reduce((sum, { width }) => sum + width + 1, TRAILING_WIDTH);
 }
 
 /**
@@ -47,14 +53,14 @@ export function latestColumns(
   const { lastIndex, step } = window;
   const detail = step > 1 || width < TEXT_LABELS_MIN_WIDTH ? "terms" : window.detail;
   const columns: Column[] = [];
-  let spareWidth = width - END_WIDTH;
+  let spareWidth = width - TRAILING_WIDTH;
   for (let to = Math.ceil(lastIndex / step) * step; to > 0; to -= step) {
     const column = columnAt(logs, to - step + 1, to, { detail, isPadded: false });
     spareWidth -= column.width + 1;
-    if (spareWidth < (column.from > 1 ? FOLD_WIDTH : 0)) break;
+    if (spareWidth < (column.from > 1 ? FOLDED_COLUMN_WIDTH : 0)) break;
     columns.unshift(column);
   }
-  return withFolds(logs, columns);
+  return withFoldedColumns(logs, columns);
 }
 
 /**
@@ -66,45 +72,49 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
   const lowestSnapshotIndex = Math.min(
     ...logs.map(({ snapshotIndex }) => snapshotIndex).filter((index) => index > 0),
   );
-  const build = (index: number, style: Style): Column => {
+  const buildColumn = (index: number, style: Style): Column => {
     const column = columnAt(logs, index, index, style);
-    const hasLabel = index === lowestSnapshotIndex && width >= TEXT_LABELS_MIN_WIDTH;
-    return hasLabel ? { ...column, width: Math.max(column.width, SNAPSHOT_WIDTH) } : column;
+    const hasSnapshotLabel = index === lowestSnapshotIndex && width >= TEXT_LABELS_MIN_WIDTH;
+    return hasSnapshotLabel
+      ? { ...column, width: Math.max(column.width, SNAPSHOT_LABEL_WIDTH) }
+      : column;
   };
   for (const detail of ["all", "commands"] as const) {
-    const allColumns = ranked.map((index) => build(index, { detail, isPadded: true }));
-    if (widthWithFolds(allColumns) <= width) return withFolds(logs, allColumns);
+    const allColumns = ranked.map((index) => buildColumn(index, { detail, isPadded: true }));
+    if (widthWithFolds(allColumns) <= width) return withFoldedColumns(logs, allColumns);
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
     // If a command's text does not fit, its cell could show just the term, but would then look like
     // an internal entry such as a no-op. So do that only for entries that must be shown: the last
     // of a log, or one that conflicts with the leader's.
-    const details: Detail[] = logs.some((log) => isEssential(log, index))
+    const details: Detail[] = logs.some((log) => isLastOrConflicting(log, index))
       ? ["commands", "terms"]
       : ["commands"];
     const fitting = details
-      .map((detail) => build(index, { detail, isPadded: false }))
+      .map((detail) => buildColumn(index, { detail, isPadded: false }))
       .find((column) => widthWithFolds([...chosen, column]) <= width);
     if (fitting !== undefined) chosen.push(fitting);
   }
   for (const [at, { to }] of chosen.entries()) {
-    const detailedColumn = build(to, { detail: "all", isPadded: false });
+    const detailedColumn = buildColumn(to, { detail: "all", isPadded: false });
     if (widthWithFolds(chosen.with(at, detailedColumn)) <= width) chosen[at] = detailedColumn;
   }
-  return withFolds(logs, chosen);
+  return withFoldedColumns(logs, chosen);
 }
 
-function isEssential(log: GridLog, index: number): boolean {
+function isLastOrConflicting(log: GridLog, index: number): boolean {
   const entry = log.entryAt(index);
   return index === log.lastIndex || (entry !== null && isConflict(log, entry));
 }
 
 /** The indexes that could be shown, the most important first. */
 function rankIndexes(logs: readonly GridLog[], width: number): number[] {
-  const ends = logs.flatMap((log) => [log.lastIndex, log.snapshotIndex]).toSorted((a, b) => b - a);
-  const indexesNearEnds = [...new Set(ends)].flatMap((end) =>
-    Array.from({ length: width }, (_, back) => end - back),
+  const logAndSnapshotEnds = logs
+    .flatMap((log) => [log.lastIndex, log.snapshotIndex])
+    .toSorted((a, b) => b - a);
+  const indexesNearEnds = [...new Set(logAndSnapshotEnds)].flatMap((end) =>
+    Array.from({ length: width }, (_, distance) => end - distance),
   );
   const storedIndexes = [...new Set(indexesNearEnds)].filter((index) =>
     logs.some((log) => index > log.snapshotIndex && log.entryAt(index) !== null),
@@ -123,8 +133,8 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
   const markedIndexes = storedIndexes.filter((index) =>
     logs.some((log) => log.nextIndex === index + 1 || log.commitIndex === index),
   );
-  const order = [
-    ends,
+  const groupsByPriority = [
+    logAndSnapshotEnds,
     conflicts.slice(-1),
     commandIndexes.slice(0, 2),
     markedIndexes,
@@ -134,7 +144,7 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
     noops.slice(0, 1),
     storedIndexes,
   ];
-  return [...new Set(order.flat())].filter((index) => index > 0);
+  return [...new Set(groupsByPriority.flat())].filter((index) => index > 0);
 }
 
 function columnAt(logs: readonly GridLog[], from: number, to: number, style: Style): Column {
@@ -146,8 +156,8 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
     // The grid marks a log's commit index and its nextIndex on the borders between cells. If both
     // marks fall on this cell's left border, leave a space inside the cell for the nextIndex mark.
     const needsSpaceForMark = from === to && log.nextIndex === from && log.commitIndex === from - 1;
-    const left = needsSpaceForMark && from > 1 ? " " : margin;
-    return { ...cell, text: left + cell.text + (cell.text.endsWith("!") ? "" : margin) };
+    const leftPadding = needsSpaceForMark && from > 1 ? " " : margin;
+    return { ...cell, text: leftPadding + cell.text + (cell.text.endsWith("!") ? "" : margin) };
   });
   const widths = cells.map((cell) => cellsOf(cell?.text ?? "").length);
   const headingWidth = to < 100 ? String(to).length : 1;
@@ -156,19 +166,22 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
 
 function widthWithFolds(columns: readonly Column[]): number {
   const ends = new Set([0, ...columns.map(({ to }) => to)]);
-  return gridWidth(columns) + FOLD_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length;
+  return (
+    gridWidth(columns) +
+    FOLDED_COLUMN_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length
+  );
 }
 
 /** Sorts the columns, and adds a "…" column for each run of indexes that is left out. */
-function withFolds(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
+function withFoldedColumns(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
   return columns
     .toSorted((a, b) => a.from - b.from)
     .flatMap((column, at, sorted) => {
       const [from, to] = [(sorted[at - 1]?.to ?? 0) + 1, column.from - 1];
       if (from > to) return [column];
       const cells = logs.map(({ lastIndex, snapshotIndex }) =>
-        lastIndex < from || Math.min(to, lastIndex) <= snapshotIndex ? null : FOLDED,
+        lastIndex < from || Math.min(to, lastIndex) <= snapshotIndex ? null : OMITTED_ENTRIES_CELL,
       );
-      return [{ from, to, isFolded: true, width: FOLD_WIDTH - 1, cells }, column];
+      return [{ from, to, isFolded: true, width: FOLDED_COLUMN_WIDTH - 1, cells }, column];
     });
 }

@@ -2,7 +2,7 @@
 import { Canvas, cellsOf, type Point } from "../diagram/canvas.ts";
 import type { Paint } from "../text/paint.ts";
 import { type Column, gridWidth } from "./columns.ts";
-import type { LegendSymbol } from "./legend.ts";
+import type { LegendSymbolId } from "./legend.ts";
 import type { GridLog } from "./logs.ts";
 
 /**
@@ -41,7 +41,7 @@ export function gridLines(
   columns: readonly Column[],
   width: number,
   paint: Paint,
-): { readonly lines: readonly string[]; readonly legendSymbols: ReadonlySet<LegendSymbol> } {
+): { readonly lines: readonly string[]; readonly legendSymbols: ReadonlySet<LegendSymbolId> } {
   const canvas = new Canvas(width, gridHeight(logs.length, 1));
   const legendSymbols = drawGrid(canvas, 0, { logs, columns, linesPerLog: 1 });
   return { lines: canvas.lines(paint), legendSymbols };
@@ -52,25 +52,25 @@ export function drawGrid(
   canvas: Canvas,
   left: number,
   { logs, columns, linesPerLog }: Grid,
-): Set<LegendSymbol> {
-  let end = left;
+): Set<LegendSymbolId> {
+  let nextColumnX = left;
   const placedColumns = columns.map((column) => {
-    end += column.width + 1;
-    return { ...column, x: end - column.width - 1 };
+    nextColumnX += column.width + 1;
+    return { ...column, x: nextColumnX - column.width - 1 };
   });
   drawIndexes(canvas, placedColumns, left + gridWidth(columns));
-  const legendSymbols = new Set<LegendSymbol>();
-  const borders = logs.map((log, row) => {
+  const legendSymbols = new Set<LegendSymbolId>();
+  const borderXsByRow = logs.map((log, row) => {
     const y = lineOfLog(row, linesPerLog);
-    const occupied = placedColumns.filter(({ from }) => from <= log.lastIndex);
-    const borderXs = occupied.length === 0 ? [] : [left];
-    const lastSnapshotColumn = occupied.findLast(({ cells }) => cells[row] === null);
+    const occupiedColumns = placedColumns.filter(({ from }) => from <= log.lastIndex);
+    const borderXs = occupiedColumns.length === 0 ? [] : [left];
+    const lastSnapshotColumn = occupiedColumns.findLast(({ cells }) => cells[row] === null);
     if (lastSnapshotColumn !== undefined) {
       borderXs.push(rightBorder(lastSnapshotColumn));
       drawSnapshot(canvas, { x: left + 1, y }, rightBorder(lastSnapshotColumn) - left - 1, log);
       legendSymbols.add("snapshot");
     }
-    for (const column of occupied) {
+    for (const column of occupiedColumns) {
       const cell = column.cells[row] ?? null;
       if (cell === null) continue;
       const padding = " ".repeat(column.width - cellsOf(cell.text).length);
@@ -79,11 +79,14 @@ export function drawGrid(
       for (const symbol of cell.legendSymbols) legendSymbols.add(symbol);
     }
     for (const x of borderXs) canvas.write({ x, y }, "│", "dim");
-    for (const symbol of drawMarks(canvas, y, log, placedColumns)) legendSymbols.add(symbol);
+    for (const symbol of drawCommitAndNextIndexMarks(canvas, y, log, placedColumns)) {
+      legendSymbols.add(symbol);
+    }
     return borderXs;
   });
-  for (const [row, borderXs] of linesPerLog === 1 ? [] : borders.entries()) {
-    const [above = [], below = []] = linesPerLog === 2 ? [borders[row - 1], borders[row + 1]] : [];
+  for (const [row, borderXs] of linesPerLog === 1 ? [] : borderXsByRow.entries()) {
+    const [above = [], below = []] =
+      linesPerLog === 2 ? [borderXsByRow[row - 1], borderXsByRow[row + 1]] : [];
     drawEdge(canvas, lineOfLog(row, linesPerLog) - 1, above, borderXs);
     drawEdge(canvas, lineOfLog(row, linesPerLog) + 1, borderXs, below);
   }
@@ -114,9 +117,9 @@ function drawIndexes(canvas: Canvas, columns: readonly PlacedColumn[], end: numb
 }
 
 function drawSnapshot(canvas: Canvas, start: Point, width: number, log: GridLog): void {
-  const range = ` snapshot of 1–${log.snapshotIndex}`;
+  const rangeLabel = ` snapshot of 1–${log.snapshotIndex}`;
   const longLabels =
-    log.snapshotTerm === null ? [] : [`${range}, term ${log.snapshotTerm} `, `${range} `];
+    log.snapshotTerm === null ? [] : [`${rangeLabel}, term ${log.snapshotTerm} `, `${rangeLabel} `];
   const label = [...longLabels, "snapshot"].find(({ length }) => length <= width) ?? "";
   canvas.write(start, "░".repeat(width), "dim");
   const x = start.x + Math.floor((width - label.length) / 2);
@@ -124,20 +127,20 @@ function drawSnapshot(canvas: Canvas, start: Point, width: number, log: GridLog)
 }
 
 /** Marks the commit index and nextIndex on the cell borders. */
-function drawMarks(
+function drawCommitAndNextIndexMarks(
   canvas: Canvas,
   y: number,
   log: GridLog,
   columns: readonly PlacedColumn[],
-): LegendSymbol[] {
+): LegendSymbolId[] {
   const { commitIndex, lastIndex } = log;
   const [first, last] = [columns[0], columns.at(-1)];
   if (first === undefined || last === undefined) return [];
-  const legendSymbols: LegendSymbol[] = [];
-  const committed = columns.findLast(
+  const legendSymbols: LegendSymbolId[] = [];
+  const lastCommittedColumn = columns.findLast(
     ({ from, to }) => from <= lastIndex && Math.min(to, lastIndex) <= commitIndex,
   );
-  const commitX = committed === undefined ? first.x : rightBorder(committed);
+  const commitX = lastCommittedColumn === undefined ? first.x : rightBorder(lastCommittedColumn);
   if (lastIndex > 0 && commitIndex <= last.to) {
     canvas.write({ x: commitX, y }, "┃", log.isStale ? "dim" : "leader");
     legendSymbols.push("commit");
@@ -167,14 +170,19 @@ function nextIndexMarkX(
 function drawEdge(
   canvas: Canvas,
   y: number,
-  above: readonly number[],
-  below: readonly number[],
+  borderXsAbove: readonly number[],
+  borderXsBelow: readonly number[],
 ): void {
-  const [first, last] = [Math.min(...above, ...below), Math.max(...above, ...below)];
+  const [first, last] = [
+    Math.min(...borderXsAbove, ...borderXsBelow),
+    Math.max(...borderXsAbove, ...borderXsBelow),
+  ];
   let text = "";
   for (let x = first; x <= last; x++) {
     const joints = x === first ? "─└┌├" : x === last ? "─┘┐┤" : "─┴┬┼";
-    text += joints.charAt(Number(above.includes(x)) + 2 * Number(below.includes(x)));
+    text += joints.charAt(
+      Number(borderXsAbove.includes(x)) + 2 * Number(borderXsBelow.includes(x)),
+    );
   }
   if (text !== "") canvas.write({ x: first, y }, text, "dim");
 }

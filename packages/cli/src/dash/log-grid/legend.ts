@@ -5,7 +5,7 @@ import type { Paint, Tone } from "../text/paint.ts";
  * The least obvious symbols come first, because a legend that lacks room shortens or drops the last
  * ones.
  */
-const LEGEND_SYMBOLS = [
+const LEGEND_ENTRIES = [
   ["conflict", "!", "bad", "conflicts with the leader", "conflict"],
   ["commit", "┃", "leader", "committed up to here", "committed"],
   ["next", "▷", "accent", "nextIndex: the leader sends this next", "nextIndex"],
@@ -20,28 +20,31 @@ const LEGEND_SYMBOLS = [
   ["bookkeeping", "grey:", "dim", "bookkeeping", "bookkeeping"],
 ] as const;
 
-export type LegendSymbol = (typeof LEGEND_SYMBOLS)[number][0];
+export type LegendSymbolId = (typeof LEGEND_ENTRIES)[number][0];
 
 /** The symbols that the help page explains: all except the election timer. */
-export const LOG_SYMBOLS: readonly (readonly [symbol: string, tone: Tone, meaning: string])[] =
-  LEGEND_SYMBOLS.filter(([id]) => id !== "timer").map(([, symbol, tone, long]) => [
-    symbol,
-    tone,
-    long,
-  ]);
+export const HELP_PAGE_LOG_SYMBOLS: readonly (readonly [
+  symbol: string,
+  tone: Tone,
+  meaning: string,
+])[] = LEGEND_ENTRIES.filter(([id]) => id !== "timer").map(([, symbol, tone, long]) => [
+  symbol,
+  tone,
+  long,
+]);
 
 /** Explains `legendSymbols` in at most `rows` lines, in fewer words if necessary. */
 export function legendLines(
-  legendSymbols: ReadonlySet<LegendSymbol>,
+  legendSymbols: ReadonlySet<LegendSymbolId>,
   { columns, rows }: { readonly columns: number; readonly rows: number },
   paint: Paint,
 ): string[] {
-  const used = LEGEND_SYMBOLS.filter(([id]) => legendSymbols.has(id));
-  for (let longCount = used.length; ; longCount--) {
+  const usedEntries = LEGEND_ENTRIES.filter(([id]) => legendSymbols.has(id));
+  for (let longMeaningCount = usedEntries.length; ; longMeaningCount--) {
     const lines: string[][] = [];
     let freeColumns = 0;
-    for (const [at, [, symbol, tone, long, short]] of used.entries()) {
-      const meaning = at < longCount ? long : short;
+    for (const [at, [, symbol, tone, long, short]] of usedEntries.entries()) {
+      const meaning = at < longMeaningCount ? long : short;
       const width = symbol.length + 1 + meaning.length;
       if (width > freeColumns) {
         lines.push([]);
@@ -50,7 +53,7 @@ export function legendLines(
       lines.at(-1)?.push(`${paint.tone(tone, symbol)} ${paint.tone("dim", meaning)}`);
       freeColumns -= width + 2;
     }
-    if (lines.length <= rows || longCount === 0) {
+    if (lines.length <= rows || longMeaningCount === 0) {
       return lines.slice(0, rows).map((line) => line.join("  "));
     }
   }
@@ -58,7 +61,7 @@ export function legendLines(
 
 /** A one-line legend for the bottom border of a panel that is `columns` wide. */
 export function legendFooter(
-  legendSymbols: ReadonlySet<LegendSymbol>,
+  legendSymbols: ReadonlySet<LegendSymbolId>,
   columns: number,
   paint: Paint,
 ): string {

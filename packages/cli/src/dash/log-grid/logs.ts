@@ -97,7 +97,7 @@ export function logsFromStatuses(rows: readonly NodeRow[], scale: LogScale): Gri
       : {
           term: currentLeader.currentTerm,
           lastIndex: currentLeader.lastLogIndex,
-          termAt: (index: number) => termIn(currentLeader, index, scale),
+          termAt: (index: number) => entryTermAt(currentLeader, index, scale),
         };
   return rows.map(({ status, progress, isStale }) => ({
     lastIndex: status?.lastLogIndex ?? 0,
@@ -112,7 +112,7 @@ export function logsFromStatuses(rows: readonly NodeRow[], scale: LogScale): Gri
 }
 
 function reportedEntry(status: NodeStatus, index: number, scale: LogScale): SceneEntry | null {
-  const term = termIn(status, index, scale);
+  const term = entryTermAt(status, index, scale);
   if (term === null) return null;
   const [isCommitted, isApplied] = [index <= status.commitIndex, index <= status.lastApplied];
   return sceneEntry({ index, term, isCommitted, isApplied }, (at, inTerm) => {
@@ -122,7 +122,11 @@ function reportedEntry(status: NodeStatus, index: number, scale: LogScale): Scen
 }
 
 /** The term of a node's entry at `index`; null if it has no such entry or the term is unknown. */
-export function termIn(status: NodeStatus, index: number, { termStarts }: LogScale): Term | null {
+export function entryTermAt(
+  status: NodeStatus,
+  index: number,
+  { termStarts }: LogScale,
+): Term | null {
   if (index > status.lastLogIndex || index < status.firstLogIndex) return null;
   const reported = reportedTermAt(status, index);
   if (reported !== null) return reported;
@@ -134,15 +138,15 @@ export function termIn(status: NodeStatus, index: number, { termStarts }: LogSca
 }
 
 /** With more entries than this in ten seconds, individual entries scroll by too fast to read. */
-const READABLE_ENTRIES_MAX = 200;
+const READABLE_RECENT_ENTRIES_MAX = 200;
 
 /**
  * How many entries each cell covers. Normally one; under load, enough for a grid of this width to
  * span about ten seconds.
  */
-export function entriesPerCell({ recentEntries }: LogScale, width: number): number {
-  if (recentEntries <= READABLE_ENTRIES_MAX) return 1;
-  const minPerCell = Math.max(2, recentEntries / Math.max(1, width / 2));
-  const unit = 10 ** Math.floor(Math.log10(minPerCell));
-  return unit * ([1, 2, 5].find((factor) => factor * unit >= minPerCell) ?? 10);
+export function entriesPerCell({ recentEntryCount }: LogScale, width: number): number {
+  if (recentEntryCount <= READABLE_RECENT_ENTRIES_MAX) return 1;
+  const minPerCell = Math.max(2, recentEntryCount / Math.max(1, width / 2));
+  const powerOfTen = 10 ** Math.floor(Math.log10(minPerCell));
+  return powerOfTen * ([1, 2, 5].find((factor) => factor * powerOfTen >= minPerCell) ?? 10);
 }

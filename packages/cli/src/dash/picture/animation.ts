@@ -12,7 +12,7 @@ export interface Frame {
  * and so share one CSS animation.
  */
 interface Layer {
-  readonly frames: ReadonlySet<number>;
+  readonly visibleFrames: ReadonlySet<number>;
   readonly pieces: Piece[];
   readonly isBackground: boolean;
 }
@@ -31,19 +31,19 @@ export function renderAnimatedSvg(
   let totalMs = 0;
   const startsMs = frames.map(({ durationMs }) => (totalMs += durationMs) - durationMs);
   const startPercents = startsMs.map((ms) => `${Number(((100 * ms) / totalMs).toFixed(3))}%`);
-  const rules = [
+  const cssRules = [
     `svg>g{animation:${totalMs}ms step-end infinite}`,
     "@media(prefers-reduced-motion:reduce){svg>g{animation:none!important}}",
   ];
-  const groups = splitIntoLayers(frames).map((layer, at) => {
-    if (layer.frames.size === frames.length) return renderPieces(layer.pieces);
-    rules.push(`@keyframes k${at}{${keyframesOf(layer.frames, startPercents)}}`);
-    const hidden = layer.frames.has(stillFrameIndex) ? "" : ' visibility="hidden"';
-    return `<g style="animation-name:k${at}"${hidden}>${renderPieces(layer.pieces)}</g>`;
+  const layerMarkups = splitIntoLayers(frames).map((layer, layerIndex) => {
+    if (layer.visibleFrames.size === frames.length) return renderPieces(layer.pieces);
+    cssRules.push(`@keyframes k${layerIndex}{${keyframesOf(layer.visibleFrames, startPercents)}}`);
+    const hidden = layer.visibleFrames.has(stillFrameIndex) ? "" : ' visibility="hidden"';
+    return `<g style="animation-name:k${layerIndex}"${hidden}>${renderPieces(layer.pieces)}</g>`;
   });
   const rows = Math.max(...frames.map(({ lines }) => lines.length));
   return svgDocument(
-    [`<style>\n${rules.join("\n")}\n</style>`, ...deduplicateText(groups)],
+    [`<style>\n${cssRules.join("\n")}\n</style>`, ...deduplicateText(layerMarkups)],
     { columns, rows },
     title,
   );
@@ -53,23 +53,26 @@ export function renderAnimatedSvg(
  * Matches text elements that are worth deduplicating. Text under 12 characters takes fewer bytes
  * than a reference to it.
  */
-const SHARED_TEXT = /<text (x="\d+") (y="\d+")([^>]*>[^<]{12,})<\/text>/gu;
+const LONG_TEXT_ELEMENT = /<text (x="\d+") (y="\d+")([^>]*>[^<]{12,})<\/text>/gu;
 
 /**
  * Deduplicates text elements. Scrolling text appears in many rows, so it is defined once in
  * `<defs>` and placed with `<use>`.
  */
-function deduplicateText(groups: readonly string[]): string[] {
-  const uses = Map.groupBy(groups.join("").matchAll(SHARED_TEXT), ([, x, , rest]) => `${x}${rest}`);
-  const shared = [...uses].filter(([, { length }]) => length > 1);
-  const ids = new Map(shared.map(([text], at) => [text, `t${at}`]));
+function deduplicateText(layerMarkups: readonly string[]): string[] {
+  const occurrencesByText = Map.groupBy(
+    layerMarkups.join("").matchAll(LONG_TEXT_ELEMENT),
+    ([, x, , rest]) => `${x}${rest}`,
+  );
+  const repeatedTexts = [...occurrencesByText].filter(([, { length }]) => length > 1);
+  const ids = new Map(repeatedTexts.map(([text], at) => [text, `t${at}`]));
   const toReference = (element: string, x: string, y: string, rest: string): string => {
     const id = ids.get(x + rest);
     return id === undefined ? element : `<use href="#${id}" ${y}/>`;
   };
   return [
     `<defs>${[...ids].map(([text, id]) => `<text id="${id}" ${text}</text>`).join("")}</defs>`,
-    ...groups.map((group) => group.replaceAll(SHARED_TEXT, toReference)),
+    ...layerMarkups.map((group) => group.replaceAll(LONG_TEXT_ELEMENT, toReference)),
   ];
 }
 
@@ -78,20 +81,20 @@ function deduplicateText(groups: readonly string[]): string[] {
  * they do not cover text in another layer.
  */
 function splitIntoLayers(frames: readonly Frame[]): Layer[] {
-  const seen = new Map<string, { piece: Piece; shown: Set<number> }>();
-  for (const [at, { lines }] of frames.entries()) {
+  const occurrencesByPiece = new Map<string, { piece: Piece; shown: Set<number> }>();
+  for (const [frameIndex, { lines }] of frames.entries()) {
     for (const piece of splitIntoPieces(lines)) {
       const key = JSON.stringify(piece);
-      const occurrence = seen.get(key) ?? { piece, shown: new Set<number>() };
-      seen.set(key, occurrence);
-      occurrence.shown.add(at);
+      const occurrence = occurrencesByPiece.get(key) ?? { piece, shown: new Set<number>() };
+      occurrencesByPiece.set(key, occurrence);
+      occurrence.shown.add(frameIndex);
     }
   }
   const layers = new Map<string, Layer>();
-  for (const { piece, shown } of seen.values()) {
+  for (const { piece, shown } of occurrencesByPiece.values()) {
     const isBackground = piece.text.startsWith("█");
     const key = [isBackground, ...shown].join();
-    const layer = layers.get(key) ?? { frames: shown, pieces: [], isBackground };
+    const layer = layers.get(key) ?? { visibleFrames: shown, pieces: [], isBackground };
     layers.set(key, layer);
     layer.pieces.push(piece);
   }
@@ -100,12 +103,13 @@ function splitIntoLayers(frames: readonly Frame[]): Layer[] {
 
 /** A keyframe at the start, and wherever the layer appears or disappears. */
 function keyframesOf(visibleFrames: ReadonlySet<number>, startPercents: readonly string[]): string {
-  const changesTo = (isShown: boolean): string =>
+  const transitionPercents = (isShown: boolean): string =>
     startPercents
       .filter(
-        (_, at) =>
-          visibleFrames.has(at) === isShown && (at === 0 || visibleFrames.has(at - 1) !== isShown),
+        (_, frameIndex) =>
+          visibleFrames.has(frameIndex) === isShown &&
+          (frameIndex === 0 || visibleFrames.has(frameIndex - 1) !== isShown),
       )
       .join();
-  return `${changesTo(true)}{visibility:visible}${changesTo(false)}{visibility:hidden}`;
+  return `${transitionPercents(true)}{visibility:visible}${transitionPercents(false)}{visibility:hidden}`;
 }

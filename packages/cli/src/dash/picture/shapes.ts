@@ -7,10 +7,10 @@
  * The size of a character cell in pixels. With this size, braille dots fall on a square grid and
  * all coordinates are integers.
  */
-export const CELL = { width: 8, height: 16 } as const;
+export const CELL_SIZE = { width: 8, height: 16 } as const;
 
 /** The SVG attributes of each pen, apart from the colour. A pen is a style of stroke or fill. */
-export const PENS = {
+export const PEN_ATTRIBUTES = {
   light: 'fill="none"',
   heavy: 'fill="none" stroke-width="3"',
   dashed: 'fill="none" stroke-dasharray="4 4"',
@@ -20,7 +20,7 @@ export const PENS = {
   shade: 'opacity=".3"',
 } as const;
 
-export type Pen = keyof typeof PENS;
+export type Pen = keyof typeof PEN_ATTRIBUTES;
 
 /** Path data, relative to the top left corner of a cell. */
 export interface Shape {
@@ -90,34 +90,34 @@ export const SHAPE_PATTERN: string = [
 
 /** The shape of a piece that matches {@link SHAPE_PATTERN}; null for other text. */
 export function shapeOf(piece: string): Shape | null {
-  if (/^[\u2800-\u28FF]+$/u.test(piece)) return { pen: "dots", data: dotsOf(piece) };
+  if (/^[\u2800-\u28FF]+$/u.test(piece)) return { pen: "dots", data: braillePathData(piece) };
   const [pen, data] = RUN_SHAPES[piece.charAt(0)] ?? SINGLE_CELL_SHAPES[piece] ?? [];
   if (pen === undefined || data === undefined) return null;
-  return { pen, data: data.replaceAll("W", String(piece.length * CELL.width)) };
+  return { pen, data: data.replaceAll("W", String(piece.length * CELL_SIZE.width)) };
 }
 
 /** The bits of a braille character's left and right dot, for each of its rows. */
-const DOT_ROWS = [
+const DOT_BITS_BY_ROW = [
   [0x01, 0x08],
   [0x02, 0x10],
   [0x04, 0x20],
   [0x40, 0x80],
 ] as const;
-const DOT_PITCH = 4;
+const DOT_SPACING = 4;
 
 /**
  * The path data for braille text. Each horizontal run of dots is one line, which the stroke's dash
  * pattern renders as separate dots.
  */
-function dotsOf(piece: string): string {
+function braillePathData(piece: string): string {
   const codes = Array.from(piece, (glyph) => glyph.charCodeAt(0));
   let data = "";
   let cursor = { x: 0, y: 0 };
-  for (const [row, bits] of DOT_ROWS.entries()) {
+  for (const [row, bits] of DOT_BITS_BY_ROW.entries()) {
     const dots = codes.flatMap((code) => bits.map((bit) => ((code & bit) === 0 ? " " : "o")));
     for (const { index, 0: run } of dots.join("").matchAll(/o+/gu)) {
-      const [x, y] = [(index + 0.5) * DOT_PITCH, (row + 0.5) * DOT_PITCH];
-      const length = (run.length - 1) * DOT_PITCH + 1;
+      const [x, y] = [(index + 0.5) * DOT_SPACING, (row + 0.5) * DOT_SPACING];
+      const length = (run.length - 1) * DOT_SPACING + 1;
       data += `m${x - cursor.x} ${y - cursor.y}h${length}`;
       cursor = { x: x + length, y };
     }

@@ -30,8 +30,8 @@ interface Shot {
   readonly durationMs: number;
 }
 
-const BEFORE_MS = 4000;
-const AFTER_MS = 8000;
+const SHOWN_BEFORE_ELECTION_MS = 4000;
+const SHOWN_AFTER_ELECTION_MS = 8000;
 const REAL_TIME_FRAME_MS = 500;
 
 /** The last frame is shown this much longer, so that the viewer notices when the animation restarts. */
@@ -72,16 +72,24 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
   );
   const electionMoment =
     leaderlessMoment ?? rewindBuffer.moments[Math.max(0, rewindBuffer.indexAt(election.atMs))];
-  const afterMs = election.atMs + REAL_TIME_FRAME_MS;
+  const afterChapterStartMs = election.atMs + REAL_TIME_FRAME_MS;
   const chapters = Object.entries({
-    "before, in real time": realTimeShots(rewindBuffer, startMs - 1 - BEFORE_MS, startMs),
+    "before, in real time": realTimeShots(
+      rewindBuffer,
+      startMs - 1 - SHOWN_BEFORE_ELECTION_MS,
+      startMs,
+    ),
     "no leader":
       leaderlessMoment === undefined
         ? []
         : [{ moment: leaderlessMoment, ui: {}, durationMs: NO_LEADER_FRAME_MS }],
     "the election, in slow motion":
       electionMoment === undefined ? [] : slowMotionShots(input, electionMoment),
-    "after, in real time": realTimeShots(rewindBuffer, afterMs, afterMs + AFTER_MS),
+    "after, in real time": realTimeShots(
+      rewindBuffer,
+      afterChapterStartMs,
+      afterChapterStartMs + SHOWN_AFTER_ELECTION_MS,
+    ),
   }).filter(([, shots]) => shots.length > 0);
   const titles = chapters.map(([title]) => title);
   const shots = chapters.flatMap(([title, chapterShots]) =>
@@ -115,35 +123,37 @@ function slowMotionShots(
   // The screen's header is drawn from recorded statuses. From the step that wins the election on,
   // use a status with the new leader, or the header would say "no leader" above a diagram that
   // shows one.
-  const term = Math.max(
-    ...Array.from(election.steps.at(-1)?.states.values() ?? [], (one) => one.term),
+  const winningTerm = Math.max(
+    ...Array.from(election.steps.at(-1)?.states.values() ?? [], (nodeState) => nodeState.term),
   );
   const electedMoment = rewindBuffer.moments.find(
-    ({ cluster }) => cluster.report.leader?.term === term,
+    ({ cluster }) => cluster.report.leader?.term === winningTerm,
   );
   const winningStep = election.steps.findIndex(({ states }) =>
-    [...states.values()].some((one) => one.role === "leader" && one.term === term),
+    [...states.values()].some(
+      (nodeState) => nodeState.role === "leader" && nodeState.term === winningTerm,
+    ),
   );
   const sentencePatterns = election.steps.map(({ sentence }) =>
     election.nodes.reduce((text, id) => text.replaceAll(id, ""), sentence).replaceAll(/\d/gu, ""),
   );
   return election.steps.flatMap(({ message }, step) => {
-    const shot = (elapsed: number, durationMs: number): Shot => ({
+    const shot = (stepProgress: number, durationMs: number): Shot => ({
       moment:
         winningStep >= 0 && step >= winningStep
           ? (electedMoment ?? electionMoment)
           : electionMoment,
-      ui: { mode: "slow", playback: { ...startPlayback(election), step, elapsed } },
+      ui: { mode: "slow", playback: { ...startPlayback(election), step, stepProgress } },
       durationMs,
     });
     const isRepeated = sentencePatterns.indexOf(sentencePatterns[step] ?? "") < step;
-    const flight =
+    const messageShots =
       message === null
         ? []
-        : MESSAGE_ANIMATION.elapsed.map((part) => shot(part, MESSAGE_ANIMATION.frameMs));
-    const restMs =
-      STEP_MS[isRepeated ? "repeated" : "novel"] - flight.length * MESSAGE_ANIMATION.frameMs;
-    return [...flight, shot(0.9, restMs)];
+        : MESSAGE_ANIMATION.elapsed.map((progress) => shot(progress, MESSAGE_ANIMATION.frameMs));
+    const remainingMs =
+      STEP_MS[isRepeated ? "repeated" : "novel"] - messageShots.length * MESSAGE_ANIMATION.frameMs;
+    return [...messageShots, shot(0.9, remainingMs)];
   });
 }
 
@@ -168,14 +178,14 @@ function renderShot(
   { model, rewindBuffer, size, ascii }: StoryboardInput,
   { moment, ui }: Shot,
 ): string[] {
-  const shown: ScreenModel = {
+  const shotModel: ScreenModel = {
     ...model,
     view: selectView(moment.cluster, moment.atMs),
     ui: { ...model.ui, message: null, frozenMoment: moment, ...ui },
     position: `${rewindBuffer.indexAt(moment.atMs) + 1}/${rewindBuffer.moments.length}`,
   };
   const rows = size.rows - 1;
-  const lines = frameLines(shown, { ...size, rows }, { colours: "256", ascii });
+  const lines = frameLines(shotModel, { ...size, rows }, { colours: "256", ascii });
   return Array.from({ length: rows }, (_, row) => lines[row] ?? "");
 }
 

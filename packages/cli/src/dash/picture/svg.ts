@@ -1,8 +1,8 @@
 import { graphemesOf, widthOf } from "../text/format.ts";
-import { CELL, PENS, SHAPE_PATTERN, shapeOf } from "./shapes.ts";
+import { CELL_SIZE, PEN_ATTRIBUTES, SHAPE_PATTERN, shapeOf } from "./shapes.ts";
 
 const MARGIN = 10;
-const BASELINE = 12;
+const TEXT_BASELINE_OFFSET = 12;
 
 /** The font size at which a character of the usual monospace fonts is as wide as a terminal cell. */
 const FONT_SIZE = 13.3;
@@ -12,7 +12,7 @@ export function escapeMarkup(text: string): string {
   return text
     .toWellFormed()
     .replaceAll(/[\p{Cc}\uFFFE\uFFFF]/gu, "?")
-    .replaceAll(/[&<>"']/gu, (sign) => `&#${sign.charCodeAt(0)};`);
+    .replaceAll(/[&<>"']/gu, (character) => `&#${character.charCodeAt(0)};`);
 }
 
 /** Renders lines of terminal output, with ANSI 256-colour codes, as a self-contained SVG. */
@@ -33,8 +33,8 @@ export function svgDocument(
   size: { readonly columns: number; readonly rows: number },
   title: string,
 ): string {
-  const width = size.columns * CELL.width + 2 * MARGIN;
-  const height = size.rows * CELL.height + 2 * MARGIN;
+  const width = size.columns * CELL_SIZE.width + 2 * MARGIN;
+  const height = size.rows * CELL_SIZE.height + 2 * MARGIN;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" role="img" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" font-family="'DejaVu Sans Mono',Menlo,Consolas,monospace" font-size="${FONT_SIZE}">`,
     `<title>${escapeMarkup(title)}</title>`,
@@ -52,23 +52,27 @@ export function renderPieces(pieces: readonly Piece[]): string {
   const paths = new Map<string, string>();
   const texts = new Map<string, string>();
   for (const piece of pieces) {
-    const [x, y] = [MARGIN + piece.column * CELL.width, MARGIN + piece.row * CELL.height];
+    const [x, y] = [MARGIN + piece.column * CELL_SIZE.width, MARGIN + piece.row * CELL_SIZE.height];
     const shape = shapeOf(piece.text);
     if (shape === null) {
       const style = `fill="${piece.colour}"${piece.isBold ? ' font-weight="bold"' : ""}`;
-      texts.set(style, (texts.get(style) ?? "") + textMarkup(piece.text, x, y + BASELINE));
+      texts.set(
+        style,
+        (texts.get(style) ?? "") + textMarkup(piece.text, x, y + TEXT_BASELINE_OFFSET),
+      );
     } else {
       const paint = shape.pen === "area" || shape.pen === "shade" ? "fill" : "stroke";
-      const style = `${paint}="${piece.colour}" ${PENS[shape.pen]}`.trimEnd();
-      paths.set(style, (paths.get(style) ?? "") + pathFrom(x, y, shape.data));
+      const style = `${paint}="${piece.colour}" ${PEN_ATTRIBUTES[shape.pen]}`.trimEnd();
+      paths.set(style, (paths.get(style) ?? "") + pathStartingAt(x, y, shape.data));
     }
   }
   // Put filled paths first: they include the backgrounds, which would otherwise cover what is drawn
   // on them.
-  const isArea = ([style]: readonly [string, string]): number => Number(style.startsWith("fill"));
+  const fillPriority = ([style]: readonly [string, string]): number =>
+    Number(style.startsWith("fill"));
   return [
     ...[...paths]
-      .toSorted((left, right) => isArea(right) - isArea(left))
+      .toSorted((left, right) => fillPriority(right) - fillPriority(left))
       .map(([style, data]) => `<path ${style} d="${data}"/>`),
     ...[...texts].map(([style, elements]) => `<g ${style}>${elements}</g>`),
   ].join("");
@@ -78,7 +82,7 @@ export function renderPieces(pieces: readonly Piece[]): string {
  * Makes relative path data start at (x, y). Its first relative move is merged into the absolute
  * move, to save bytes.
  */
-function pathFrom(x: number, y: number, data: string): string {
+function pathStartingAt(x: number, y: number, data: string): string {
   const [move = "", right = "0", down = "0"] = /^m(-?\d+) (-?\d+)/u.exec(data) ?? [];
   return `M${x + Number(right)} ${y + Number(down)}${data.slice(move.length)}`;
 }
@@ -86,7 +90,7 @@ function pathFrom(x: number, y: number, data: string): string {
 /** Each group of words gets an explicit position and length, because fonts differ in width. */
 function textMarkup(text: string, x: number, y: number): string {
   const isOneGlyph = text.length === 1 || (text.length === 2 && graphemesOf(text).length === 1);
-  const lengthAttribute = isOneGlyph ? "" : ` textLength="${widthOf(text) * CELL.width}"`;
+  const lengthAttribute = isOneGlyph ? "" : ` textLength="${widthOf(text) * CELL_SIZE.width}"`;
   return `<text x="${x}" y="${y}"${lengthAttribute}>${escapeMarkup(text)}</text>`;
 }
 
@@ -103,7 +107,7 @@ const BACKGROUND = "#14181f";
 const FOREGROUND = "#d8dee9";
 
 /** The hex code of an xterm colour numbered 16 or above: a 6x6x6 colour cube, followed by 24 greys. */
-function hexOf(colour: number): string {
+function xtermColourToHex(colour: number): string {
   const levels = [36, 6, 1].map((stride) => {
     if (colour >= 232) return 8 + 10 * (colour - 232);
     const step = Math.floor((colour - 16) / stride) % 6;
@@ -117,7 +121,7 @@ const ANSI_STYLE_CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]
 /** Symbols often come from a fallback font of another width, so each starts a new piece. */
 const SYMBOL = String.raw`[\u2010-\u2BFF](?:\u200D\S|[\p{M}\p{Emoji_Modifier}])*`;
 const WORD = String.raw`(?:\u200D\S|\p{M}|[^\s\u2010-\u2BFF])+`;
-const PIECE = new RegExp(`${SHAPE_PATTERN}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");
+const PIECE_PATTERN = new RegExp(`${SHAPE_PATTERN}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");
 
 /** Splits lines of terminal output, with ANSI 256-colour codes, into pieces. */
 export function splitIntoPieces(lines: readonly string[]): Piece[] {
@@ -127,24 +131,35 @@ export function splitIntoPieces(lines: readonly string[]): Piece[] {
     let column = 0;
     for (let at = 0; at < parts.length; at += 2) {
       const [code = "", text = ""] = parts.slice(at, at + 2);
-      pieces.push(...piecesOfRun(code.split(";"), text, row, column));
+      pieces.push(...piecesOfStyledText(code.split(";"), text, row, column));
       column += widthOf(text);
     }
     return pieces;
   });
 }
 
-function piecesOfRun(codes: readonly string[], run: string, row: number, start: number): Piece[] {
-  const colour = codes.at(-2) === "5" ? hexOf(Number(codes.at(-1))) : FOREGROUND;
-  const hasBackground = codes.includes("48") && run !== "";
-  const pieces = [...run.matchAll(PIECE)].map(({ index, 0: text }) => ({
+function piecesOfStyledText(
+  codes: readonly string[],
+  styledText: string,
+  row: number,
+  startColumn: number,
+): Piece[] {
+  const colour = codes.at(-2) === "5" ? xtermColourToHex(Number(codes.at(-1))) : FOREGROUND;
+  const hasBackground = codes.includes("48") && styledText !== "";
+  const pieces = [...styledText.matchAll(PIECE_PATTERN)].map(({ index, 0: text }) => ({
     row,
-    column: start + widthOf(run.slice(0, index)),
+    column: startColumn + widthOf(styledText.slice(0, index)),
     text,
     colour: hasBackground ? BACKGROUND : colour,
     isBold: codes[0] === "1",
   }));
   if (!hasBackground) return pieces;
-  const background = { row, column: start, text: "█".repeat(widthOf(run)), colour, isBold: false };
+  const background = {
+    row,
+    column: startColumn,
+    text: "█".repeat(widthOf(styledText)),
+    colour,
+    isBold: false,
+  };
   return [background, ...pieces];
 }

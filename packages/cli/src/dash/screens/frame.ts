@@ -1,19 +1,19 @@
 import { effectOfPartition } from "../controls/cluster-actions.ts";
 import { compactCount, paintedWidthOf, printable, timeOfDay, truncate } from "../text/format.ts";
 import type { NodeLink } from "../../dash-state/node-link.ts";
-import { stepSentences, withNotices } from "../slow-motion/notices.ts";
+import { replayStepLines, withNotices } from "../slow-motion/notices.ts";
 import { toAscii } from "../text/ascii.ts";
-import { blanks, FRAME_ROWS, noteLine, panel } from "../widgets/layout.ts";
+import { blankLines, FRAME_ROWS, noteLine, panel } from "../widgets/layout.ts";
 import { type ColourDepth, createPaint, type Paint } from "../text/paint.ts";
 import { comparePage, logPage } from "./log-page.ts";
 import { helpLines } from "./help.ts";
 import { eventsPage, historyPage, keysPage } from "./list-pages.ts";
 import { hasLivePage, livePage, shownScene } from "./live-page.ts";
 import { nodePage } from "./node-page.ts";
-import { feedPanel, nodesPage } from "./nodes-page.ts";
+import { eventsPanel, nodesPage } from "./nodes-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 import { partitionEditor } from "./partition-editor.ts";
-import { sentences, wrapWords } from "../text/sentences.ts";
+import { clusterStateSentences, wrapWords } from "../text/sentences.ts";
 import { sequencePage, slowMotionPage } from "./slow-motion-page.ts";
 import { speedPage } from "./speed-page.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
@@ -25,7 +25,7 @@ import { clusterStateParts, sceneSummary } from "../widgets/scene-header.ts";
  * On screens at least this tall, the summary line below the header is always reserved, so that the
  * page does not shift when a fault appears.
  */
-const SUMMARY_MIN_ROWS = 30;
+const RESERVED_SUMMARY_MIN_ROWS = 30;
 
 /** How lines are drawn on this terminal. */
 export interface DrawingStyle {
@@ -35,7 +35,7 @@ export interface DrawingStyle {
 }
 
 /** Smallest screen with a table of nodes. */
-const TABLE_MIN: ScreenSize = { columns: 60, rows: 15 };
+const TABLE_MIN_SCREEN_SIZE: ScreenSize = { columns: 60, rows: 15 };
 
 const PAGES = {
   nodes: firstPage,
@@ -64,14 +64,14 @@ export function frameLines(
 }
 
 function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  if (size.columns < TABLE_MIN.columns || size.rows < TABLE_MIN.rows) {
+  if (size.columns < TABLE_MIN_SCREEN_SIZE.columns || size.rows < TABLE_MIN_SCREEN_SIZE.rows) {
     return smallScreen(model, size, paint);
   }
   const top = [header(model, size, paint), ...summaryLines(model, size, paint)];
   const bottom = bottomLines(model, size, paint);
   const rows = size.rows - top.length - bottom.length;
   const lines = pageLines(model, { columns: size.columns, rows }, paint).slice(0, rows);
-  return [...top, ...lines, ...blanks(rows - lines.length), ...bottom];
+  return [...top, ...lines, ...blankLines(rows - lines.length), ...bottom];
 }
 
 function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
@@ -103,7 +103,7 @@ function unreachablePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
     ...panel({ title: "No node is reachable" }, { ...size, rows }, paint, ({ columns }) =>
       texts.map((text) => noteLine(text, columns)),
     ),
-    ...feedPanel(model, { ...size, rows: size.rows - rows }, paint),
+    ...eventsPanel(model, { ...size, rows: size.rows - rows }, paint),
   ];
 }
 
@@ -119,18 +119,18 @@ function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   const status = hasPromptOrMessage ? bottomLines(model, size, paint).slice(0, 1) : [];
   const rows = size.rows - status.length;
   const { columns } = size;
-  const hint = `enlarge to ${TABLE_MIN.columns}x${TABLE_MIN.rows} for the table; q quits`;
-  const clock =
+  const hint = `enlarge to ${TABLE_MIN_SCREEN_SIZE.columns}x${TABLE_MIN_SCREEN_SIZE.rows} for the table; q quits`;
+  const frozenNotice =
     ui.frozenMoment === null ? "" : `frozen at ${timeOfDay(ui.frozenMoment.atMs, "s")}.`;
   const texts = [
     ...(ui.mode === "partition"
       ? [`partition: ${effectOfPartition(model)}. Esc cancels.`]
-      : (stepSentences(ui) ?? sentences(model))),
-    ...(clock === "" ? [] : [clock]),
+      : (replayStepLines(ui) ?? clusterStateSentences(model))),
+    ...(frozenNotice === "" ? [] : [frozenNotice]),
     hint,
   ];
   const lines = wrapWords(texts, { columns, rows });
-  return [...lines, ...blanks(rows - lines.length), ...status];
+  return [...lines, ...blankLines(rows - lines.length), ...status];
 }
 
 function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
@@ -153,7 +153,7 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
  */
 function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view, hint, ui } = model;
-  const isTall = size.rows >= SUMMARY_MIN_ROWS;
+  const isTall = size.rows >= RESERVED_SUMMARY_MIN_ROWS;
   const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
   if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
   // Leave the summary empty during a slow-motion replay. The summary describes a single moment, so
@@ -162,14 +162,14 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const scene = shownScene(model);
   if (scene !== null) return [sceneSummary(scene, size.columns, paint)];
   const { reasons, quorum } = view.report;
-  const isKnown = view.health !== "connecting";
-  if (isKnown && reasons.length > 0) {
+  const isHealthKnown = view.health !== "connecting";
+  if (isHealthKnown && reasons.length > 0) {
     const text = truncate(` ${printable(hint(reasons.join("; ")))}`, size.columns);
     return [paint.tone("warning", text)];
   }
   if (!isTall) return [];
   const { leader } = view.traffic;
-  if (!isKnown || leader === null) return [""];
+  if (!isHealthKnown || leader === null) return [""];
   const keys = `${compactCount(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
   const commitIndex = Math.max(leader.commitIndex, feedCommitIndex(model));
   const text = ` quorum: ${votesText(quorum)} · committed up to entry ${commitIndex} · ${keys}`;
@@ -203,9 +203,9 @@ function tabsLine({ mode, page }: UiState, columns: number, paint: Paint): strin
       ? paint.tone("bold", `[${at + 1}:${tab}]`)
       : paint.tone("accent", `${at + 1}`) + paint.tone("dim", `:${tab}`),
   );
-  const names = ` ${tabs.join("  ")} `;
-  const labelled = paint.tone("dim", " Pages ") + names;
-  const text = paintedWidthOf(labelled) < columns ? labelled : names;
+  const tabNames = ` ${tabs.join("  ")} `;
+  const labelled = paint.tone("dim", " Pages ") + tabNames;
+  const text = paintedWidthOf(labelled) < columns ? labelled : tabNames;
   const remainingColumns = columns - 1 - paintedWidthOf(text);
   if (mode !== "browse" || remainingColumns < 0) return paint.tone("frame", "─".repeat(columns));
   return paint.tone("frame", "─") + text + paint.tone("frame", "─".repeat(remainingColumns));

@@ -1,25 +1,25 @@
-import { fit, widthOf } from "../text/format.ts";
+import { padOrTruncate, widthOf } from "../text/format.ts";
 import { KEYMAP, keyLabel } from "../controls/keymap.ts";
-import { LOG_SYMBOLS } from "../log-grid/legend.ts";
+import { HELP_PAGE_LOG_SYMBOLS } from "../log-grid/legend.ts";
 import { sideBySide, panel, splitEvenly } from "../widgets/layout.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 import type { ScreenSize } from "./model.ts";
 import { wrapWords } from "../text/sentences.ts";
 
 /** One help entry: the keys or symbols, their colour, and what they mean. */
-type Item = readonly [sign: string, tone: Tone, meaning: string];
+type HelpEntry = readonly [sign: string, tone: Tone, meaning: string];
 
 interface Section {
   readonly title: string;
-  readonly items: readonly Item[];
+  readonly items: readonly HelpEntry[];
 }
 
-const KEYS: Section = {
+const KEYS_SECTION: Section = {
   title: "Keys",
   items: KEYMAP.browse.map(({ keys, help }) => [keys.map(keyLabel).join(" "), "accent", help]),
 };
 
-const SYMBOLS: readonly Section[] = [
+const SYMBOL_SECTIONS: readonly Section[] = [
   {
     title: "Nodes",
     items: [
@@ -52,7 +52,7 @@ const SYMBOLS: readonly Section[] = [
     title: "Log",
     items: [
       ["│7 x=1│", "plain", "an entry: its term and its command"],
-      ...LOG_SYMBOLS,
+      ...HELP_PAGE_LOG_SYMBOLS,
       ["MATCH", "dim", "the leader knows it has this entry"],
     ],
   },
@@ -73,40 +73,52 @@ const LABEL_MIN_COLUMNS = 8;
 
 /** On screens at least this wide, the symbols and the keys are shown in two panels side by side. */
 const TWO_PANELS_MIN_COLUMNS = 118;
-const SYMBOLS_COLUMNS = 49;
+const SYMBOLS_PANEL_MIN_COLUMNS = 49;
 
 /** The help page: every key and symbol. */
 export function helpLines(size: ScreenSize, paint: Paint, firstRow = 0): readonly string[] {
-  const draw = (title: string, sections: readonly Section[], columns: number, caption: string) => {
+  const drawPanel = (
+    title: string,
+    sections: readonly Section[],
+    columns: number,
+    caption: string,
+  ) => {
     const lines = sections.flatMap((section) => sectionLines(section, columns - 2, paint)).slice(1);
     const rows = size.rows - 2;
-    const first = Math.max(0, Math.min(firstRow, lines.length - rows));
-    const footer = first + rows < lines.length ? paint.tone("dim", " ↓ more ") : "";
-    return panel({ title, caption, footer }, { ...size, columns }, paint, () => lines.slice(first));
+    const firstVisibleRow = Math.max(0, Math.min(firstRow, lines.length - rows));
+    const footer = firstVisibleRow + rows < lines.length ? paint.tone("dim", " ↓ more ") : "";
+    return panel({ title, caption, footer }, { ...size, columns }, paint, () =>
+      lines.slice(firstVisibleRow),
+    );
   };
   const caption = "Esc closes this page";
   if (size.columns < TWO_PANELS_MIN_COLUMNS) {
-    return draw("Keys and symbols", [KEYS, ...SYMBOLS], size.columns, caption);
+    return drawPanel("Keys and symbols", [KEYS_SECTION, ...SYMBOL_SECTIONS], size.columns, caption);
   }
-  const symbolsColumns = Math.max(SYMBOLS_COLUMNS, splitEvenly(size.columns, 3)[0] ?? 0);
+  const symbolsColumns = Math.max(SYMBOLS_PANEL_MIN_COLUMNS, splitEvenly(size.columns, 3)[0] ?? 0);
   return sideBySide(
-    draw("Keys", [KEYS], size.columns - symbolsColumns, ""),
-    draw("Symbols", SYMBOLS, symbolsColumns, caption),
+    drawPanel("Keys", [KEYS_SECTION], size.columns - symbolsColumns, ""),
+    drawPanel("Symbols", SYMBOL_SECTIONS, symbolsColumns, caption),
   );
 }
 
 function sectionLines(section: Section, columns: number, paint: Paint): string[] {
-  const width = Math.max(LABEL_MIN_COLUMNS, ...section.items.map(([label]) => widthOf(label)));
+  const labelWidth = Math.max(LABEL_MIN_COLUMNS, ...section.items.map(([label]) => widthOf(label)));
   const lines = section.items.flatMap(([label, tone, meaning]) =>
-    wrapWords([meaning], { columns: columns - width - 2, rows: Infinity }).map(
-      (text, at) => ` ${paint.tone(tone, fit(at === 0 ? label : "", width))} ${text}`,
+    wrapWords([meaning], { columns: columns - labelWidth - 2, rows: Infinity }).map(
+      (text, at) =>
+        ` ${paint.tone(tone, padOrTruncate(at === 0 ? label : "", labelWidth))} ${text}`,
     ),
   );
-  return ["", ...(section === KEYS ? [] : [paint.tone("bold", ` ${section.title}`)]), ...lines];
+  return [
+    "",
+    ...(section === KEYS_SECTION ? [] : [paint.tone("bold", ` ${section.title}`)]),
+    ...lines,
+  ];
 }
 
 /** How far the page can be scrolled: enough to reach its end on the narrowest screen. */
-export const HELP_SCROLL_MAX_ROWS: number = [KEYS, ...SYMBOLS].reduce(
+export const HELP_SCROLL_MAX_ROWS: number = [KEYS_SECTION, ...SYMBOL_SECTIONS].reduce(
   (sum, { items }) => sum + items.length + 4,
   0,
 );

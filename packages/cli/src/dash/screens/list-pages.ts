@@ -1,12 +1,17 @@
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { formatTime } from "../../input/parse-time.ts";
 import { printable } from "../text/format.ts";
-import { KEYS_MAX, rowOfChange, rowOfKey, previewBytes as shownText } from "../controls/lookups.ts";
+import {
+  LISTED_ROWS_MAX,
+  rowOfChange,
+  rowOfKey,
+  previewBytes as shownText,
+} from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { grid, noteLine, panel } from "../widgets/layout.ts";
-import { leaderBand } from "../widgets/leader-band.ts";
+import { leaderTimeline } from "../widgets/leader-band.ts";
 import type { Paint } from "../text/paint.ts";
-import { whyNoContents } from "./log-page.ts";
+import { contentsUnavailableReason } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 
 /** All events. Once scrolled, the page keeps its position as new events arrive. */
@@ -15,7 +20,7 @@ export function eventsPage(
   { columns, rows }: ScreenSize,
   paint: Paint,
 ): readonly string[] {
-  const filter = ui.mode === "filter" ? ui.draft : ui.filter;
+  const filter = ui.mode === "filter" ? ui.typedText : ui.filter;
   const lines = filterFeed(view.feed, filter);
   const shown = lines.slice(0, indexInFeed(lines, ui.scrollAnchor) + 1);
   const caption =
@@ -26,7 +31,7 @@ export function eventsPage(
     filter === ""
       ? "Events"
       : `Events /${printable(filter)}: ${lines.length} of ${view.feed.length}`;
-  const footer = ` ${leaderBand(view, columns - 6, paint)} `;
+  const footer = ` ${leaderTimeline(view, columns - 6, paint)} `;
   return panel({ title, caption, footer }, { columns, rows }, paint, (inner) =>
     eventLines(shown, inner, paint),
   );
@@ -35,27 +40,29 @@ export function eventsPage(
 /** Keys and their latest values on the selected node. */
 export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { ui, selected, lookups } = model;
-  const prefix = ui.prefix === "" ? "" : `, with prefix ${printable(ui.prefix)}`;
+  const prefixLabel = ui.prefix === "" ? "" : `, with prefix ${printable(ui.prefix)}`;
   const heading = {
-    title: `Keys on ${selected?.id ?? "-"} (${selected?.status?.keyCount ?? 0} total)${prefix}`,
+    title: `Keys on ${selected?.id ?? "-"} (${selected?.status?.keyCount ?? 0} total)${prefixLabel}`,
     caption: "Enter history, / prefix, Tab node",
   };
   const keys = lookups.keys ?? [];
   const emptyText = ui.prefix === "" ? "no keys; press w to write one" : "no key has this prefix";
-  const why = whyNoContents(model) ?? (keys.length === 0 ? emptyText : null);
+  const emptyReason = contentsUnavailableReason(model) ?? (keys.length === 0 ? emptyText : null);
   return panel(heading, size, paint, ({ columns, rows }) => {
-    if (why !== null) return [noteLine(why, columns)];
-    const row = rowOfKey(keys, ui.selectedKey);
+    if (emptyReason !== null) return [noteLine(emptyReason, columns)];
+    const selectedRow = rowOfKey(keys, ui.selectedKey);
     // Scroll so that the selected key is visible, leaving one row for the headings and one for the
     // note below the table.
-    const first = Math.max(0, row - Math.max(0, rows - 3));
+    const firstVisibleRow = Math.max(0, selectedRow - Math.max(0, rows - 3));
     const lines = keys
-      .slice(first, first + rows)
+      .slice(firstVisibleRow, firstVisibleRow + rows)
       .map(({ key, modRevision, version, value }) => [key, modRevision, version, value ?? "…"]);
     const table = grid([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint);
     return [
-      ...table.map((line, at) => (first + at - 1 === row ? line.replace(" ", "▸") : line)),
-      ...(keys.length < KEYS_MAX
+      ...table.map((line, at) =>
+        firstVisibleRow + at - 1 === selectedRow ? line.replace(" ", "▸") : line,
+      ),
+      ...(keys.length < LISTED_ROWS_MAX
         ? []
         : [noteLine("there may be more keys; press / to filter by prefix", columns)]),
     ];
@@ -66,9 +73,9 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
 export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { ui, lookups } = model;
   const title = `History of ${printable(shownText(ui.selectedKey ?? new Uint8Array()))}`;
-  const why = whyNoContents(model);
+  const emptyReason = contentsUnavailableReason(model);
   return panel({ title, caption: "↑↓ scroll, Esc keys" }, size, paint, ({ columns, rows }) => {
-    if (why !== null) return [noteLine(why, columns)];
+    if (emptyReason !== null) return [noteLine(emptyReason, columns)];
     const { changes = [], compactRevision = 0 } = lookups.history ?? {};
     const lines = changes
       .slice(rowOfChange(changes, ui.scrollAnchor))
@@ -81,7 +88,7 @@ export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint):
         value,
       ]);
     const notes =
-      changes.length >= KEYS_MAX
+      changes.length >= LISTED_ROWS_MAX
         ? ["quorate history lists the older changes"]
         : compactRevision > 1
           ? [`the history before revision ${compactRevision} is compacted`]

@@ -1,7 +1,7 @@
 import type { DescribedEntry } from "@quorate/wire";
 import { FRAME_ROWS, grid, noteLine, panel } from "../widgets/layout.ts";
 import { logPanel } from "../widgets/log-panel.ts";
-import { termIn } from "../log-grid/logs.ts";
+import { entryTermAt } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 import { timeOfDay } from "../text/format.ts";
@@ -20,7 +20,8 @@ const LOADING = "loading …";
 const COMPARED_FIELDS: Readonly<
   Record<string, (row: NodeRow) => string | number | null | undefined>
 > = {
-  ROLE: ({ condition }) => condition.replaceAll(/[A-Z]/gu, (first) => ` ${first.toLowerCase()}`),
+  ROLE: ({ condition }) =>
+    condition.replaceAll(/[A-Z]/gu, (capital) => ` ${capital.toLowerCase()}`),
   TERM: ({ status }) => status?.currentTerm,
   COMMIT: ({ status }) => status?.commitIndex,
   "LOG ENDS AT": ({ status }) =>
@@ -31,12 +32,12 @@ const COMPARED_FIELDS: Readonly<
 /** All logs aligned by index, and the contents of the selected node's entries. */
 export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
   const { view, ui } = model;
-  const scale =
+  const logScale =
     ui.scrollAnchor === null
-      ? view.scale
-      : { ...view.scale, lastIndex: ui.scrollAnchor, recentEntries: 0 };
+      ? view.logScale
+      : { ...view.logScale, lastIndex: ui.scrollAnchor, recentEntryCount: 0 };
   const logs = logPanel(
-    { ...view, scale },
+    { ...view, logScale },
     {
       rows: visibleRows(model, Math.max(1, rows - RESERVED_ROWS)),
       selectedId: model.selected?.id ?? null,
@@ -49,7 +50,12 @@ export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint
 }
 
 /** Why the selected node's keys or entries cannot be shown, or null if they can. */
-export function whyNoContents({ lookups, selected, permissions, ui }: ScreenModel): string | null {
+export function contentsUnavailableReason({
+  lookups,
+  selected,
+  permissions,
+  ui,
+}: ScreenModel): string | null {
   if (permissions.isReplay === true) return "a recording contains no keys or values";
   if (ui.frozenMoment !== null && (ui.page === "keys" || ui.page === "history")) {
     return "keys are only shown live; press L to return to the present";
@@ -76,26 +82,31 @@ export function entriesPanel(
 
 function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
   const { selected, lookups, view, ui } = model;
-  const why = whyNoContents(model);
+  const emptyReason = contentsUnavailableReason(model);
   const status = selected?.status ?? null;
-  if (why !== null || status === null) return [noteLine(why ?? "no status received", columns)];
-  const holdersOf = ({ index, term }: DescribedEntry): string =>
+  if (emptyReason !== null || status === null) {
+    return [noteLine(emptyReason ?? "no status received", columns)];
+  }
+  const nodesWithEntry = ({ index, term }: DescribedEntry): string =>
     view.rows
-      .filter((row) => row.status !== null && termIn(row.status, index, view.scale) === term)
+      .filter(
+        (row) => row.status !== null && entryTermAt(row.status, index, view.logScale) === term,
+      )
       .map(({ id }) => id)
       .join(" ");
   // Entries are always fetched from the live node. If the screen shows a past moment, keep only the
   // entries that were in the node's log then, going by index and term.
   const entries = (lookups.entries ?? [])
     .filter(
-      ({ index, term }) => ui.frozenMoment === null || termIn(status, index, view.scale) === term,
+      ({ index, term }) =>
+        ui.frozenMoment === null || entryTermAt(status, index, view.logScale) === term,
     )
     .slice(-Math.max(1, rows - 1));
   const lines = entries.map((entry) => [
     entry.index,
     entry.term,
     entry.index <= status.commitIndex ? "yes" : "no",
-    holdersOf(entry),
+    nodesWithEntry(entry),
     entry.text,
   ]);
   const table = grid(
@@ -118,9 +129,10 @@ export function comparePage(
   { columns, rows }: ScreenSize,
   paint: Paint,
 ): string[] {
-  const marked =
+  const markedView =
     ui.markedMoment === null ? view : selectView(ui.markedMoment.cluster, ui.markedMoment.atMs);
-  const [earlierView, laterView] = marked.nowMs <= view.nowMs ? [marked, view] : [view, marked];
+  const [earlierView, laterView] =
+    markedView.nowMs <= view.nowMs ? [markedView, view] : [view, markedView];
   const ids = new Set([...earlierView.rows, ...laterView.rows].map(({ id }) => id));
   const lines = Array.from(ids, (id) => {
     const nodeRows = [earlierView, laterView].map((moment) =>

@@ -1,13 +1,13 @@
 import { describeFault, type NodeStatus } from "@quorate/wire";
-import { bytes, milliseconds, compactDuration } from "../text/format.ts";
+import { compactBytes, compactLatency, compactDuration } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import { FRAME_ROWS, grid, noteLine, panel } from "../widgets/layout.ts";
-import { formatCondition } from "../widgets/node-table.ts";
+import { formatNodeCondition } from "../widgets/node-table.ts";
 import type { Paint } from "../text/paint.ts";
 import { entriesPanel } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 
-const ENTRIES_MIN_ROWS = FRAME_ROWS + 2;
+const LOG_PANEL_MIN_ROWS = FRAME_ROWS + 2;
 const LABEL_COLUMNS = 10;
 
 /**
@@ -23,12 +23,12 @@ export function nodePage(
   if (selected === null) return [];
   const { id, status, isStale } = selected;
   const heading = {
-    title: `${id}  ${formatCondition(selected, true)}${isStale ? ", last known state" : ""}`,
+    title: `${id}  ${formatNodeCondition(selected, true)}${isStale ? ", last known state" : ""}`,
     caption: "Esc back",
   };
   if (status === null) {
-    return panel(heading, { columns, rows }, paint, (inner) => [
-      noteLine(selected.note ?? "no status received", inner.columns),
+    return panel(heading, { columns, rows }, paint, (contentSize) => [
+      noteLine(selected.note ?? "no status received", contentSize.columns),
     ]);
   }
   const details = [
@@ -37,36 +37,36 @@ export function nodePage(
   ]
     .map((text) => noteLine(` ${text}`, columns - 2))
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
-  const peers = grid(peerRows(status), columns - 2, paint);
-  const spareRows = rows - FRAME_ROWS - details.length - peers.length - ENTRIES_MIN_ROWS;
+  const peerTableLines = grid(peerRows(status), columns - 2, paint);
+  const spareRows = rows - FRAME_ROWS - details.length - peerTableLines.length - LOG_PANEL_MIN_ROWS;
   // If the page does not fit, hide the node's details while the user scrolls the entries.
   const lines = [
     ...(spareRows < 0 && model.ui.scrollAnchor !== null ? [] : details),
     ...(spareRows > 2 ? [""] : []),
-    ...peers,
+    ...peerTableLines,
   ];
-  const topRows = Math.min(rows, lines.length + FRAME_ROWS);
+  const topPanelRows = Math.min(rows, lines.length + FRAME_ROWS);
   return [
-    ...panel(heading, { columns, rows: topRows }, paint, () => lines),
-    ...entriesPanel(model, { columns, rows: rows - topRows }, paint),
+    ...panel(heading, { columns, rows: topPanelRows }, paint, () => lines),
+    ...entriesPanel(model, { columns, rows: rows - topPanelRows }, paint),
   ];
 }
 
 function detailLines(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {
   const periods = timeline.rolePeriods.filter(({ id }) => id === status.nodeId);
   const roles = periods.map(
-    ({ role, term, atMs }, at) =>
-      `${role === "preCandidate" ? "pre-candidate" : role}${term === null ? "" : ` T${term}`} ${compactDuration((periods[at + 1]?.atMs ?? nowMs) - atMs)}`,
+    ({ role, term, atMs }, periodIndex) =>
+      `${role === "preCandidate" ? "pre-candidate" : role}${term === null ? "" : ` T${term}`} ${compactDuration((periods[periodIndex + 1]?.atMs ?? nowMs) - atMs)}`,
   );
   const snapshot =
     status.snapshotIndex === 0
       ? "no snapshot"
-      : `snapshot at ${status.snapshotIndex} (${bytes(status.snapshotBytes)})`;
+      : `snapshot at ${status.snapshotIndex} (${compactBytes(status.snapshotBytes)})`;
   return [
     `roles   ${roles.toReversed().join(" ← ")}`,
     `log     ${status.firstLogIndex}–${status.lastLogIndex} · stored ${status.durableIndex} · committed ${status.commitIndex} · applied ${status.lastApplied} · voted for ${status.votedFor ?? "nobody"}`,
-    `disk    ${status.storageState} · ${bytes(status.storageBytes)} · sync p99 ${milliseconds(status.persistP99Ms)} ms · ${snapshot} · ${status.dataDirectory}`,
-    `process pid ${status.pid} · up ${compactDuration(status.uptimeMs)} · ${bytes(status.residentBytes)} · v${status.softwareVersion} · ${status.address}`,
+    `disk    ${status.storageState} · ${compactBytes(status.storageBytes)} · sync p99 ${compactLatency(status.persistP99Ms)} ms · ${snapshot} · ${status.dataDirectory}`,
+    `process pid ${status.pid} · up ${compactDuration(status.uptimeMs)} · ${compactBytes(status.residentBytes)} · v${status.softwareVersion} · ${status.address}`,
     ...(status.aimedFaults ?? []).map((fault) => `fault   ${describeFault(fault)}`),
   ];
 }
@@ -86,7 +86,7 @@ function peerRows({ peers }: NodeStatus): (string | number | null)[][] {
       matchIndex,
       nextIndex,
       inFlightEntries,
-      milliseconds(peer.roundTripMs),
+      compactLatency(peer.roundTripMs),
       peer.lastContactMs,
       state,
     ];

@@ -6,7 +6,7 @@ import { eventLines } from "../widgets/event-lines.ts";
 import { graphGrid, maxValue } from "../widgets/graph.ts";
 import { latestEntries } from "../widgets/latest-entries.ts";
 import { sideBySide, FRAME_ROWS, panel } from "../widgets/layout.ts";
-import { leaderBand } from "../widgets/leader-band.ts";
+import { leaderTimeline } from "../widgets/leader-band.ts";
 import { legendFooter } from "../log-grid/legend.ts";
 import { logPanel } from "../widgets/log-panel.ts";
 import { nodeTable, type TableRows } from "../widgets/node-table.ts";
@@ -22,7 +22,7 @@ import {
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 
 /** Routine events of one kind are merged into a burst if they occur within this time of the first. */
-const BURST_MS = 2000;
+const BURST_WINDOW_MS = 2000;
 
 /** The rows that a table's frame and headings take. */
 const TABLE_OVERHEAD_ROWS = FRAME_ROWS + 1;
@@ -35,23 +35,24 @@ const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
  * On screens at least this large, the table and the graphs are beside the diagram, and the logs are
  * below.
  */
-const LARGE: ScreenSize = { columns: 110, rows: 26 };
+const LARGE_LAYOUT_MIN_SIZE: ScreenSize = { columns: 110, rows: 26 };
 
 /** On screens at least this wide, the table is beside a small diagram. */
-const COMPACT = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
+const COMPACT_LAYOUT = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
 
 /** On narrow screens at least this tall, the diagram takes the full width, above the table. */
-const TALL = { rows: 33, diagramRowsMax: 22 } as const;
+const TALL_LAYOUT = { rows: 33, diagramRowsMax: 22 } as const;
 
 /** The first page: the diagram, nodes, logs, traffic and events, as far as they fit. */
 export function nodesPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const isLarge = size.columns >= LARGE.columns && size.rows >= LARGE.rows;
+  const isLarge =
+    size.columns >= LARGE_LAYOUT_MIN_SIZE.columns && size.rows >= LARGE_LAYOUT_MIN_SIZE.rows;
   const top =
     (isLarge ? largeLayout(model, size, paint) : null) ??
     tallLayout(model, size, paint) ??
     compactLayout(model, size, paint) ??
     stackedLayout(model, size, paint);
-  return [...top, ...feedPanel(model, { ...size, rows: size.rows - top.length }, paint)];
+  return [...top, ...eventsPanel(model, { ...size, rows: size.rows - top.length }, paint)];
 }
 
 /** Everything above the events, on a large screen. Null if there is no room for the diagram. */
@@ -75,7 +76,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   if (diagram === null) return null;
   const spaceBelowTable = { columns: rightColumns, rows: rows - table.length };
   const activity = activityPanels(model, spaceBelowTable, paint);
-  const column =
+  const rightPanels =
     activity.length > 0
       ? [...table, ...activity]
       : tablePanel(
@@ -84,13 +85,13 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
           { columns: rightColumns, hasLog: false, spareRows: spaceBelowTable.rows },
           paint,
         );
-  return [...sideBySide(diagram, column), ...logs];
+  return [...sideBySide(diagram, rightPanels), ...logs];
 }
 
 /** The diagram above the table and the traffic. Null if the screen has too few rows. */
 function tallLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
-  if (size.rows < TALL.rows || !model.hasKeyboard) return null;
-  const rows = Math.min(TALL.diagramRowsMax, Math.round(size.rows * 0.46));
+  if (size.rows < TALL_LAYOUT.rows || !model.hasKeyboard) return null;
+  const rows = Math.min(TALL_LAYOUT.diagramRowsMax, Math.round(size.rows * 0.46));
   const diagram = diagramPanel(model, { ...size, rows }, paint);
   if (diagram === null) return null;
   return [...diagram, ...stackedLayout(model, { ...size, rows: size.rows - rows }, paint)];
@@ -105,9 +106,9 @@ function compactLayout(
   size: ScreenSize,
   paint: Paint,
 ): readonly string[] | null {
-  if (size.columns < COMPACT.columns || !model.hasKeyboard) return null;
+  if (size.columns < COMPACT_LAYOUT.columns || !model.hasKeyboard) return null;
   const leftColumns = Math.min(
-    size.columns - COMPACT.tableColumns,
+    size.columns - COMPACT_LAYOUT.tableColumns,
     Math.round(size.columns * 0.42),
   );
   const columns = size.columns - leftColumns;
@@ -116,7 +117,7 @@ function compactLayout(
   const rows = Math.max(
     tableHeight + GRAPH_MIN_ROWS,
     Math.round(size.rows * 0.6),
-    COMPACT.diagramRows,
+    COMPACT_LAYOUT.diagramRows,
   );
   if (size.rows - rows < EVENTS_MIN_ROWS + 2) return null;
   const diagram = diagramPanel(model, { columns: leftColumns, rows }, paint);
@@ -135,8 +136,8 @@ function stackedLayout(model: ScreenModel, size: ScreenSize, paint: Paint): read
     Math.max(1, size.rows - TABLE_OVERHEAD_ROWS - EVENTS_MIN_ROWS + 1),
   );
   const table = tablePanel(model, shown, { columns, hasLog: true }, paint);
-  const free = size.rows - table.length;
-  const rows = Math.min(8, Math.floor(free * 0.42));
+  const freeRows = size.rows - table.length;
+  const rows = Math.min(8, Math.floor(freeRows * 0.42));
   return [...table, ...activityPanels(model, { columns, rows }, paint)];
 }
 
@@ -192,14 +193,14 @@ function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): rea
   if (size.rows < GRAPH_MIN_ROWS) return [];
   if (hasLoad(view.traffic)) return trafficPanels(model, size, paint);
   // Non-interactive output (`--once`) may go into a bug report, so it must not show stored values.
-  if (!hasKeyboard || view.scale.entries.size === 0) return [];
-  const canLoad = !ui.isLoadRunning && checkLoadAllowed(model) === null;
+  if (!hasKeyboard || view.logScale.entries.size === 0) return [];
+  const canStartLoad = !ui.isLoadRunning && checkLoadAllowed(model) === null;
   const heading = {
     title: "Latest entries",
     caption: "grey is bookkeeping",
-    footer: canLoad ? paint.tone("dim", " w writes a key, l starts a load ") : "",
+    footer: canStartLoad ? paint.tone("dim", " w writes a key, l starts a load ") : "",
   };
-  return panel(heading, size, paint, (inner) => latestEntries(view.scale, inner, paint));
+  return panel(heading, size, paint, (inner) => latestEntries(view.logScale, inner, paint));
 }
 
 /** Up to four graphs, none of them empty. */
@@ -209,26 +210,26 @@ function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): read
   const isTall = size.rows >= (isWide ? 3 : 2) * GRAPH_MIN_ROWS + 2;
   const rate = isWide && isTall ? writesGraph(traffic) : requestsGraph(traffic);
   const commit = commitGraph(traffic);
-  const narrow = isTall ? [[rate], [commit]] : [[rate]];
-  const wide = isTall
+  const narrowGrid = isTall ? [[rate], [commit]] : [[rate]];
+  const wideGrid = isTall
     ? [
         [rate, commit],
         [readsGraph(traffic), syncGraph(traffic)],
       ]
     : [[rate, commit]];
-  const graphRows = (isWide ? wide : narrow)
+  const graphRows = (isWide ? wideGrid : narrowGrid)
     .map((graphs) => graphs.filter((graph) => maxValue(graph) > 0))
     .filter(({ length }) => length > 0);
   return graphGrid(graphRows, size, paint);
 }
 
 /** A panel with the latest events. Its footer is a timeline of which node was leader. */
-export function feedPanel(
+export function eventsPanel(
   { view }: ScreenModel,
   size: ScreenSize,
   paint: Paint,
 ): readonly string[] {
-  const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
+  const footer = ` ${leaderTimeline(view, size.columns - 6, paint)} `;
   return panel({ title: "Events", footer }, size, paint, (inner) =>
     eventLines(
       lastLinesKeepingElection(condenseFeed(view.feed), view.report.leader?.id, inner.rows),
@@ -247,9 +248,13 @@ function lastLinesKeepingElection(
   leaderId: string | undefined,
   rows: number,
 ): readonly FeedLine[] {
-  const last = feed.slice(-rows);
-  const won = feed.findLast(({ kind, subject }) => kind === "electionWon" && subject === leaderId);
-  return won === undefined || rows < 2 || last.includes(won) ? last : last.with(0, won);
+  const lastLines = feed.slice(-rows);
+  const electionWonLine = feed.findLast(
+    ({ kind, subject }) => kind === "electionWon" && subject === leaderId,
+  );
+  return electionWonLine === undefined || rows < 2 || lastLines.includes(electionWonLine)
+    ? lastLines
+    : lastLines.with(0, electionWonLine);
 }
 
 /**
@@ -265,8 +270,8 @@ function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
     if (line.committed !== null && line !== lastCommit) continue;
     const key = burstKey(line);
     const burst = key === null ? undefined : bursts.get(key);
-    if (burst !== undefined && line.atMs - burst.line.atMs < BURST_MS) {
-      burst.more += line.times;
+    if (burst !== undefined && line.atMs - burst.line.atMs < BURST_WINDOW_MS) {
+      burst.more += line.occurrenceCount;
       continue;
     }
     const newBurst = { line, more: 0 };

@@ -1,7 +1,7 @@
-import { effectOfPartition, SIDES } from "../controls/cluster-actions.ts";
-import { fit } from "../text/format.ts";
+import { effectOfPartition, PARTITION_SIDE_LABELS } from "../controls/cluster-actions.ts";
+import { padOrTruncate } from "../text/format.ts";
 import { FRAME_ROWS, noteLine, panel } from "../widgets/layout.ts";
-import { formatCondition } from "../widgets/node-table.ts";
+import { formatNodeCondition } from "../widgets/node-table.ts";
 import type { Paint } from "../text/paint.ts";
 import { diagramPanel } from "./nodes-page.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
@@ -20,15 +20,18 @@ export function partitionEditor(
   paint: Paint,
 ): readonly string[] {
   const line = (name: string, cells: readonly string[]): string =>
-    fit(name, NAME_COLUMNS) + cells.map((cell) => fit(cell, SIDE_COLUMNS)).join("");
+    padOrTruncate(name, NAME_COLUMNS) +
+    cells.map((cell) => padOrTruncate(cell, SIDE_COLUMNS)).join("");
   const nodes = visibleRows(model, rows - FRAME_ROWS - 2).map((row) =>
     line(
-      `${row.id === model.selected?.id ? "▸" : " "} ${row.id}  ${formatCondition(row, false)}`,
-      SIDES.map((_, side) => (side === (model.ui.sides.get(row.id) ?? 0) ? row.id : "·")),
+      `${row.id === model.selected?.id ? "▸" : " "} ${row.id}  ${formatNodeCondition(row, false)}`,
+      PARTITION_SIDE_LABELS.map((_, side) =>
+        side === (model.ui.partitionSides.get(row.id) ?? 0) ? row.id : "·",
+      ),
     ),
   );
   const heading = { title: "Partition", caption: "for 10 minutes, or until H heals it" };
-  const titles = SIDES.map((side) => `SIDE ${side}`);
+  const titles = PARTITION_SIDE_LABELS.map((side) => `SIDE ${side}`);
   const lines = [
     paint.tone("dim", line("", titles)),
     ...nodes,

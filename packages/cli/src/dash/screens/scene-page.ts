@@ -3,7 +3,7 @@ import type { Scene } from "../diagram/scene.ts";
 import { printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { wrapWords } from "../text/sentences.ts";
-import { blanks, noteLine } from "../widgets/layout.ts";
+import { blankLines, noteLine } from "../widgets/layout.ts";
 import { ringFooter, sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
 import type { ScreenSize } from "./model.ts";
 
@@ -27,7 +27,7 @@ interface NarratedScene {
  * Rows are always reserved for a sentence of this many characters, so that the picture does not
  * shift when the sentence changes.
  */
-const SENTENCE_LENGTH = 230;
+const RESERVED_SENTENCE_LENGTH = 230;
 
 /** Draws the scene with its explanatory sentence underneath, in exactly `size.rows` lines. */
 export function sceneLines(
@@ -36,15 +36,15 @@ export function sceneLines(
   paint: Paint,
 ): string[] {
   const columns = size.columns - 2;
-  const text = [
+  const textLines = [
     ...wrapWords([printable(sentence)], { columns, rows: Infinity }).map((line) =>
       paint.tone("bold", ` ${line}`),
     ),
     ...(problem === null ? [] : [paint.tone("warning", noteLine(problem, size.columns))]),
   ];
   const maxTextRows = Math.max(2, size.rows - sceneLogsHeight(scene, 1) + 1);
-  const reservedTextRows = Math.min(maxTextRows - 1, Math.ceil(SENTENCE_LENGTH / columns));
-  const extraTextRows = Math.max(0, Math.min(maxTextRows, text.length) - reservedTextRows);
+  const reservedTextRows = Math.min(maxTextRows - 1, Math.ceil(RESERVED_SENTENCE_LENGTH / columns));
+  const extraTextRows = Math.max(0, Math.min(maxTextRows, textLines.length) - reservedTextRows);
   const lines = [
     ...drawScene(
       { scene, needsLogs },
@@ -52,9 +52,9 @@ export function sceneLines(
       extraTextRows,
       paint,
     ),
-    ...text,
+    ...textLines,
   ];
-  return [...lines, ...blanks(size.rows - lines.length)].slice(0, size.rows);
+  return [...lines, ...blankLines(size.rows - lines.length)].slice(0, size.rows);
 }
 
 /**
@@ -107,7 +107,7 @@ function drawScene(
  * The ring diagram's minimum height. In fewer rows, messages cannot be seen to travel between the
  * nodes.
  */
-function ringMinRows({ nodes, sides }: Scene, isTight: boolean): number {
+function ringMinRows({ nodes, partitionSides }: Scene, isCompactLayout: boolean): number {
   if (nodes.length > 3) return nodes.length <= 5 ? 13 : 20;
-  return isTight && sides.length === 0 ? 8 : 10;
+  return isCompactLayout && partitionSides.length === 0 ? 8 : 10;
 }

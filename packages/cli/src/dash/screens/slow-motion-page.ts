@@ -2,7 +2,7 @@ import { diagramLines } from "../diagram/draw.ts";
 import { printable, timeOfDay } from "../text/format.ts";
 import { episodeScene } from "../slow-motion/episode-scene.ts";
 import { hasEnded, messageProgress, type Playback } from "../controls/playback.ts";
-import { pageWithSentence, stepList } from "../slow-motion/step-panels.ts";
+import { pageWithExplanation, stepList } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/layout.ts";
 import { sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
@@ -14,7 +14,7 @@ import { wrapWords } from "../text/sentences.ts";
  * The list of steps gets the fraction `share` of the screen's width, up to `max` columns. It is
  * shown beside the diagram only if that comes to at least `min` columns.
  */
-const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;
+const STEP_LIST_WIDTH = { min: 40, max: 84, share: 0.38 } as const;
 
 /** The logs are left out if the diagram would get fewer rows than this. */
 const DIAGRAM_MIN_ROWS = 17;
@@ -29,7 +29,7 @@ export function slowMotionPage(
   paint: Paint,
 ): readonly string[] {
   if (playback === null) return [];
-  return pageWithSentence(playback, size, paint, (available) =>
+  return pageWithExplanation(playback, size, paint, (available) =>
     mainPanels(playback, available, paint),
   );
 }
@@ -39,21 +39,24 @@ function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonl
   const { episode, step } = playback;
   const { rows } = size;
   const heading = { title: printable(episode.title), caption: playStateText(playback) };
-  const list = (inner: ScreenSize) => stepList(playback, inner, paint);
+  const drawStepList = (inner: ScreenSize) => stepList(playback, inner, paint);
   const scene = episodeScene(episode, step, messageProgress(playback));
-  const sideListColumns = Math.min(LIST_COLUMNS.max, Math.floor(size.columns * LIST_COLUMNS.share));
+  const sideListColumns = Math.min(
+    STEP_LIST_WIDTH.max,
+    Math.floor(size.columns * STEP_LIST_WIDTH.share),
+  );
   const logRows = sceneLogsHeight(scene, 1) - 1;
   const hasLogs = rows - logRows >= DIAGRAM_MIN_ROWS;
   const diagramRows = hasLogs ? rows - logRows : rows;
-  for (const listColumns of sideListColumns >= LIST_COLUMNS.min ? [sideListColumns, 0] : [0]) {
+  for (const listColumns of sideListColumns >= STEP_LIST_WIDTH.min ? [sideListColumns, 0] : [0]) {
     const columns = size.columns - listColumns;
     const diagram = diagramLines(scene, { columns: columns - 2, rows: diagramRows - 2 }, paint);
     if (diagram === null) continue;
-    const right =
+    const stepListLines =
       listColumns === 0
         ? []
-        : panel({ title: "Steps" }, { columns: listColumns, rows }, paint, list);
-    const left = [
+        : panel({ title: "Steps" }, { columns: listColumns, rows }, paint, drawStepList);
+    const diagramAndLogLines = [
       ...panel(heading, { columns, rows: diagramRows }, paint, () => diagram),
       ...(hasLogs
         ? sceneLogsPanel(
@@ -63,9 +66,9 @@ function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonl
           )
         : []),
     ];
-    return left.map((line, row) => line + (right[row] ?? ""));
+    return diagramAndLogLines.map((line, row) => line + (stepListLines[row] ?? ""));
   }
-  return panel(heading, size, paint, list);
+  return panel(heading, size, paint, drawStepList);
 }
 
 function playStateText(playback: Playback): string {
@@ -97,7 +100,7 @@ export function sequencePage(
     );
   }
   const { episode, step } = playback;
-  return pageWithSentence(playback, size, paint, (available) => {
+  return pageWithExplanation(playback, size, paint, (available) => {
     const inner = { columns: available.columns - 2, rows: available.rows - 2 };
     const { lines, isComplete } = sequenceLines(episode, step, inner, paint);
     const heading = {

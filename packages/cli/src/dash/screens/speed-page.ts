@@ -1,4 +1,4 @@
-import { bytes, milliseconds } from "../text/format.ts";
+import { compactBytes, compactLatency } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { type Graph, graphGrid } from "../widgets/graph.ts";
 import { FRAME_ROWS, grid, panel } from "../widgets/layout.ts";
@@ -27,7 +27,10 @@ const HEADINGS = [
 ];
 
 /** Extra table columns for wide terminals. The width is in characters. */
-const EXTRA_COLUMNS = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
+const EXTRA_COLUMNS = {
+  minTerminalWidth: 114,
+  headings: ["LAG", "READS", "FAILED", "KEYS"],
+} as const;
 
 /**
  * The total width of the table's cells, in characters, when they show the long numbers of a busy
@@ -44,19 +47,21 @@ export function speedPage(
   paint: Paint,
 ): string[] {
   const { view } = model;
-  const shown = visibleRows(model, rows - GRAPH_MIN_ROWS - FRAME_ROWS - 1);
-  const tableRows = shown.length + 1 + FRAME_ROWS;
-  const headings = [
+  const visibleNodes = visibleRows(model, rows - GRAPH_MIN_ROWS - FRAME_ROWS - 1);
+  const tableHeight = visibleNodes.length + 1 + FRAME_ROWS;
+  const columnHeadings = [
     ...HEADINGS,
-    ...(columns >= EXTRA_COLUMNS.columns ? EXTRA_COLUMNS.headings : []),
+    ...(columns >= EXTRA_COLUMNS.minTerminalWidth ? EXTRA_COLUMNS.headings : []),
   ];
-  const lines = shown.map((row) => cellsOf(row, view).slice(0, headings.length));
-  const gap = Math.max(2, Math.floor((columns - TABLE_TEXT_WIDTH) / headings.length));
-  const heading = { title: "Nodes", caption: "p50/p99 in ms; round trips from the leader" };
+  const cellsByRow = visibleNodes.map((row) =>
+    nodeTableCells(row, view).slice(0, columnHeadings.length),
+  );
+  const gap = Math.max(2, Math.floor((columns - TABLE_TEXT_WIDTH) / columnHeadings.length));
+  const panelHeading = { title: "Nodes", caption: "p50/p99 in ms; round trips from the leader" };
   return [
-    ...graphGrid(graphsFor(view, rows - tableRows), { columns, rows: rows - tableRows }, paint),
-    ...panel(heading, { columns, rows: tableRows }, paint, (inner) =>
-      grid([headings, ...lines], inner.columns, paint, gap),
+    ...graphGrid(graphsFor(view, rows - tableHeight), { columns, rows: rows - tableHeight }, paint),
+    ...panel(panelHeading, { columns, rows: tableHeight }, paint, (inner) =>
+      grid([columnHeadings, ...cellsByRow], inner.columns, paint, gap),
     ),
   ];
 }
@@ -71,13 +76,13 @@ function graphsFor({ traffic }: ClusterView, rows: number): Graph[][] {
   ];
 }
 
-function cellsOf(
+function nodeTableCells(
   { id, status, isStale, condition, lag }: NodeRow,
   view: ClusterView,
 ): (string | number | null)[] {
   if (status === null || isStale) return [id, condition];
   const roundTripsMs = roundTripsTo(id, view);
-  const roundTripAt = (quantile: number): number | null =>
+  const roundTripQuantileMs = (quantile: number): number | null =>
     roundTripsMs[Math.ceil(quantile * roundTripsMs.length) - 1] ?? null;
   return [
     id,
@@ -85,12 +90,12 @@ function cellsOf(
     // term.
     status.role === "leader" ? formatPercentiles(status.commitP50Ms, status.commitP99Ms) : "-",
     formatPercentiles(status.persistP50Ms, status.persistP99Ms),
-    formatPercentiles(roundTripAt(0.5), roundTripAt(0.99)),
+    formatPercentiles(roundTripQuantileMs(0.5), roundTripQuantileMs(0.99)),
     status.watches ?? 0,
     status.leases ?? 0,
     status.clientConnections,
-    bytes(status.residentBytes),
-    bytes(status.storageBytes),
+    compactBytes(status.residentBytes),
+    compactBytes(status.storageBytes),
     lag,
     status.readsServed,
     status.requestsFailed,
@@ -104,16 +109,18 @@ function cellsOf(
  */
 function roundTripsTo(id: string, { traffic, timeline, report }: ClusterView): number[] {
   const { leader, samples } = traffic;
-  const ends = new Set([id, leader?.nodeId]);
-  const isCut = report.cuts.some(({ from, to }) => ends.has(from) && ends.has(to));
-  if (isCut || leader?.peers.find((peer) => peer.id === id)?.connected !== true) return [];
-  const sinceMs = timeline.leaderPeriods.at(-1)?.atMs ?? 0;
+  const linkEndpoints = new Set([id, leader?.nodeId]);
+  const isLinkCut = report.cuts.some(
+    ({ from, to }) => linkEndpoints.has(from) && linkEndpoints.has(to),
+  );
+  if (isLinkCut || leader?.peers.find((peer) => peer.id === id)?.connected !== true) return [];
+  const leaderSinceMs = timeline.leaderPeriods.at(-1)?.atMs ?? 0;
   return samples
-    .filter(({ atMs }) => atMs > sinceMs)
+    .filter(({ atMs }) => atMs > leaderSinceMs)
     .flatMap(({ roundTripsMs }) => roundTripsMs.get(id) ?? [])
     .toSorted((a, b) => a - b);
 }
 
 function formatPercentiles(p50: number | null, p99: number | null): string {
-  return p50 === null ? "-" : `${milliseconds(p50)}/${milliseconds(p99)}`;
+  return p50 === null ? "-" : `${compactLatency(p50)}/${compactLatency(p99)}`;
 }

@@ -19,14 +19,14 @@ export function hasClient({ steps }: Episode): boolean {
  * Returns the nodes, links and messages that the cluster diagram shows at one step of the episode.
  * `progress`, from 0 to 1, is how far the step's messages have travelled.
  */
-export function episodeScene(episode: Episode, step: number, progress: number): Scene {
-  const current = episode.steps[step];
-  const messages = current === undefined ? [] : messagesOf(current);
-  const states = new Map(current?.states);
+export function episodeScene(episode: Episode, stepIndex: number, progress: number): Scene {
+  const currentStep = episode.steps[stepIndex];
+  const messages = currentStep === undefined ? [] : messagesOf(currentStep);
+  const states = new Map(currentStep?.states);
   // A message has no effect on its receiver until it arrives.
   for (const { to } of progress < 1 ? messages : []) {
-    const before = to === null ? undefined : episode.steps[step - 1]?.states.get(to);
-    if (to !== null && before !== undefined) states.set(to, before);
+    const previousState = to === null ? undefined : episode.steps[stepIndex - 1]?.states.get(to);
+    if (to !== null && previousState !== undefined) states.set(to, previousState);
   }
   const leaderTerm = Math.max(
     0,
@@ -34,17 +34,17 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
   );
   return {
     nodes: episode.nodes.map((id) => {
-      const [state, isDown] = [states.get(id), current?.down?.includes(id) === true];
+      const [state, isDown] = [states.get(id), currentStep?.down?.includes(id) === true];
       const appearance =
         state === undefined || isDown
-          ? absentNode(episode.unavailableNodes?.get(id), isDown)
-          : tracedNode(state, leaderTerm);
-      return { id, ...appearance, electionTimer: null, isFocused: id === current?.nodeId };
+          ? absentNodeAppearance(episode.unavailableNodes?.get(id), isDown)
+          : tracedNodeAppearance(state, leaderTerm);
+      return { id, ...appearance, electionTimer: null, isFocused: id === currentStep?.nodeId };
     }),
     links: episode.nodes.flatMap((from) =>
-      episode.nodes.filter((to) => to !== from).map((to) => plainLink(from, to)),
+      episode.nodes.filter((to) => to !== from).map((to) => idleLink(from, to)),
     ),
-    sides: [],
+    partitionSides: [],
     messages: messages.map((message) => ({ ...message, progress })),
     hasClient: hasClient(episode),
   };
@@ -54,7 +54,7 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
  * A healthy, idle link. Every link in a replay is drawn this way, because traces record messages
  * but not the state of links.
  */
-function plainLink(from: NodeId, to: NodeId): SceneLink {
+function idleLink(from: NodeId, to: NodeId): SceneLink {
   return { from, to, state: "up", delayMs: null, lossRate: 0, perSecond: null };
 }
 
@@ -64,10 +64,13 @@ type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocused">;
  * How to draw a node that is down, or for which there is no trace.
  * @param isDown - whether another node has seen its process exit
  */
-function absentNode(absence: Unavailability | undefined, isDown: boolean): NodeAppearance {
+function absentNodeAppearance(
+  absence: Unavailability | undefined,
+  isDown: boolean,
+): NodeAppearance {
   const { term = null, lastIndex = null, commitIndex = null, condition } = absence ?? {};
-  const figures = { term, lastIndex, commitIndex, prefersLogToNote: term !== null };
-  const lastKnown = { ...figures, member: "voter", votedFor: null, votes: null } as const;
+  const logFields = { term, lastIndex, commitIndex, prefersLogToNote: term !== null };
+  const lastKnown = { ...logFields, member: "voter", votedFor: null, votes: null } as const;
   const note = term === null ? "no trace" : "last reported";
   if (condition === "killed") return { ...lastKnown, role: condition, note };
   if (isDown || condition === "down") return { ...lastKnown, role: "down", note };
@@ -75,7 +78,7 @@ function absentNode(absence: Unavailability | undefined, isDown: boolean): NodeA
   return { ...lastKnown, role: "unknown", note: condition ?? note };
 }
 
-function tracedNode(state: NodeSnapshot, leaderTerm: number): NodeAppearance {
+function tracedNodeAppearance(state: NodeSnapshot, leaderTerm: number): NodeAppearance {
   const { role, term, votedFor, votes, lastIndex, commitIndex } = state;
   return {
     role: role === "leader" && term < leaderTerm ? "deposedLeader" : role,

@@ -9,17 +9,17 @@ import type { Episode, EpisodeSource } from "../../playback/episode.ts";
 import { EpisodeStore } from "../../playback/episode-store.ts";
 import { isTransition, type NodeRecord, type Traces } from "../../playback/trace-event.ts";
 import { buildWriteEpisode } from "../../playback/write-episode.ts";
-import { latestWrite } from "../../playback/write-events.ts";
+import { pickRecentWrite } from "../../playback/write-events.ts";
 import type { LinkState, NodeLink } from "../../dash-state/node-link.ts";
 import { ClusterTraces } from "../../playback/cluster-traces.ts";
 
 /** Time for a new leader's first entry to be committed and acknowledged by every follower. */
-const SETTLING_MS = 200;
+const ELECTION_SETTLE_MS = 200;
 /**
  * A capture is one reading of all nodes' traces. This is the minimum pause between two captures.
  * After a slow capture, the pause is ten times that capture's duration.
  */
-const PAUSE_MIN_MS = 1000;
+const CAPTURE_PAUSE_MIN_MS = 1000;
 /** Reads a node's entire trace: `pagesMax` is more than the number of pages that a node retains. */
 const WHOLE_TRACE: TraceRange = { start: null, pagesMax: 48 };
 const LATEST_PAGES: TraceRange = { start: FROM_LATEST, pagesMax: 12 };
@@ -27,7 +27,7 @@ const LATEST_PAGES: TraceRange = { start: FROM_LATEST, pagesMax: 12 };
 export interface LiveEpisodesOptions extends TraceAccess {
   readonly cluster: () => ClusterState;
   /** Updates `cluster` from the local processes, which tell why a node is down. */
-  readonly refreshLocal?: () => Promise<void>;
+  readonly refreshProcessStates?: () => Promise<void>;
 }
 
 /** One reading of the traces for an election. */
@@ -47,9 +47,9 @@ interface Capture {
 export class LiveEpisodes implements EpisodeSource {
   readonly #options: LiveEpisodesOptions;
   #store = new EpisodeStore();
-  #generation = 0;
-  #capture: Capture | null = null;
-  #nextCaptureMs = 0;
+  #clusterGeneration = 0;
+  #lastCapture: Capture | null = null;
+  #nextCaptureAtMs = 0;
 
   constructor(options: LiveEpisodesOptions) {
     this.#options = options;
@@ -61,13 +61,14 @@ export class LiveEpisodes implements EpisodeSource {
    * release soon discards that part of its trace.
    */
   onClusterChange(): void {
-    this.#forgetOldCluster();
-    this.#store.note(this.#options.cluster(), this.#options.nowMs());
+    this.#resetIfClusterReplaced();
+    this.#store.observeCluster(this.#options.cluster(), this.#options.nowMs());
     const { leaderPeriods } = this.#options.cluster().timeline;
     const leaderPeriod = leaderPeriods.at(-1);
     if (leaderPeriods.length < 2 || leaderPeriod === undefined || leaderPeriod.id === null) return;
     const isDue =
-      this.#options.nowMs() >= Math.max(leaderPeriod.atMs + SETTLING_MS, this.#nextCaptureMs);
+      this.#options.nowMs() >=
+      Math.max(leaderPeriod.atMs + ELECTION_SETTLE_MS, this.#nextCaptureAtMs);
     // An error is ignored here. It is reported if the user asks to replay this election.
     if (isDue && !this.#isCaptured(leaderPeriod)) {
       this.#captureElection(leaderPeriod).catch(() => undefined);
@@ -75,52 +76,50 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
-    const { refreshLocal, cluster, nowMs } = this.#options;
+    const { refreshProcessStates, cluster, nowMs } = this.#options;
     // Refresh the process states now rather than at the next poll, because an episode is not
     // updated once it is shown.
-    if (refreshLocal !== undefined) await refreshLocal();
-    this.#forgetOldCluster();
-    this.#store.outages.note(cluster(), nowMs());
+    if (refreshProcessStates !== undefined) await refreshProcessStates();
+    this.#resetIfClusterReplaced();
+    this.#store.outages.observeCluster(cluster(), nowMs());
     return await (kind === "election" ? this.#findElection(atMs) : this.#findWrite(atMs));
   }
 
-  #forgetOldCluster(): void {
+  #resetIfClusterReplaced(): void {
     const { generation } = this.#options.cluster();
-    if (generation === this.#generation) return;
-    this.#generation = generation;
+    if (generation === this.#clusterGeneration) return;
+    this.#clusterGeneration = generation;
     this.#store = new EpisodeStore();
-    this.#capture = null;
+    this.#lastCapture = null;
   }
 
   #connectedAddresses(): string[] {
     const links = [...this.#options.cluster().links.values()];
-    return links
-      .filter(({ verdict: linkState }) => linkState === "live")
-      .map(({ address }) => address);
+    return links.filter(({ linkState }) => linkState === "live").map(({ address }) => address);
   }
 
   async #findElection(atMs: number): Promise<Episode | string> {
     const { leaderPeriods } = this.#options.cluster().timeline;
     const leaderPeriod = leaderPeriods.at(-1);
-    const term = leaderPeriods.findLast((one) => one.atMs <= atMs)?.term ?? 0;
+    const term = leaderPeriods.findLast((period) => period.atMs <= atMs)?.term ?? 0;
     const findStoredElection = (): Episode | null => this.#store.electionAt(atMs, term);
     const isCached = this.#isCaptured(leaderPeriod) && findStoredElection() !== null;
-    const cached = isCached ? await this.#capture?.traces : undefined;
+    const cached = isCached ? await this.#lastCapture?.traces : undefined;
     const traces =
       cached === undefined || endsBeforeCommit(cached, leaderPeriod)
         ? await this.#captureElection(leaderPeriod)
         : cached;
-    const what = term === 0 ? "an election" : `the election of term ${term}`;
-    return findStoredElection() ?? this.#explainMissing(traces, what);
+    const episodeDescription = term === 0 ? "an election" : `the election of term ${term}`;
+    return findStoredElection() ?? this.#explainMissing(traces, episodeDescription);
   }
 
   /**
    * Whether the last capture covers this election, so that the traces need not be read again. It
-   * does not if another node has connected since, or if it began within `SETTLING_MS` of the win.
-   * While there is no winner, a capture counts only until the next one is allowed.
+   * does not if another node has connected since, or if it began within `ELECTION_SETTLE_MS` of the
+   * win. While there is no winner, a capture counts only until the next one is allowed.
    */
   #isCaptured(leaderPeriod: LeaderPeriod | undefined): boolean {
-    const capture = this.#capture;
+    const capture = this.#lastCapture;
     if (capture === null || leaderPeriod === undefined || capture.leaderPeriod !== leaderPeriod) {
       return false;
     }
@@ -130,8 +129,8 @@ export class LiveEpisodes implements EpisodeSource {
       return false;
     }
     return leaderPeriod.id === null
-      ? this.#options.nowMs() < this.#nextCaptureMs
-      : capture.atMs >= leaderPeriod.atMs + SETTLING_MS;
+      ? this.#options.nowMs() < this.#nextCaptureAtMs
+      : capture.atMs >= leaderPeriod.atMs + ELECTION_SETTLE_MS;
   }
 
   #captureElection(leaderPeriod: LeaderPeriod | undefined): Promise<Traces> {
@@ -139,28 +138,33 @@ export class LiveEpisodes implements EpisodeSource {
     const atMs = nowMs();
     const term =
       leaderPeriod === undefined || leaderPeriod.id === null ? Infinity : leaderPeriod.term;
-    const isReached = (record: NodeRecord): boolean => hasSeenResult(record, term);
-    this.#nextCaptureMs = Infinity;
+    const hasWantedEvents = (record: NodeRecord): boolean => hasSeenElectionResult(record, term);
+    this.#nextCaptureAtMs = Infinity;
     const store = this.#store;
-    const traces = this.#fetch({ ...WHOLE_TRACE, start: FROM_ELECTION, isReached })
+    const traces = this.#fetch({ ...WHOLE_TRACE, start: FROM_ELECTION, hasWantedEvents })
       .then((fetched) => {
         store.addElections(fetched, cluster().timeline.leaderPeriods, atMs);
         return fetched;
       })
       .finally(() => {
-        this.#nextCaptureMs = nowMs() + Math.max(PAUSE_MIN_MS, 10 * (nowMs() - atMs));
+        this.#nextCaptureAtMs = nowMs() + Math.max(CAPTURE_PAUSE_MIN_MS, 10 * (nowMs() - atMs));
       });
-    this.#capture = { leaderPeriod, atMs, connectedAddresses: this.#connectedAddresses(), traces };
+    this.#lastCapture = {
+      leaderPeriod,
+      atMs,
+      connectedAddresses: this.#connectedAddresses(),
+      traces,
+    };
     return traces;
   }
 
   async #findWrite(atMs: number): Promise<Episode | string> {
-    const isPast = atMs < this.#options.nowMs() - PAUSE_MIN_MS;
+    const isPast = atMs < this.#options.nowMs() - CAPTURE_PAUSE_MIN_MS;
     const episodeIn = (traces: Traces): Episode | null => {
-      const write = latestWrite(traces.records, isPast ? atMs : Infinity);
+      const write = pickRecentWrite(traces.records, isPast ? atMs : Infinity);
       if (write === null) return null;
       const episode = { ...buildWriteEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
-      return this.#store.outages.annotate(episode);
+      return this.#store.outages.withUnavailableNodes(episode);
     };
     const latestTraces = await this.#fetch(LATEST_PAGES);
     const recentEpisode = episodeIn(latestTraces);
@@ -169,21 +173,24 @@ export class LiveEpisodes implements EpisodeSource {
     if (hasAllReadableTraces && hasClient(recentEpisode)) return recentEpisode;
     const fullTraces = await this.#fetch(WHOLE_TRACE);
     const fullTraceEpisode = episodeIn(fullTraces);
-    const isBetter = incompleteness(fullTraceEpisode) < incompleteness(recentEpisode);
-    const what = isPast ? "a write from before this moment" : "a write";
-    return (isBetter ? fullTraceEpisode : recentEpisode) ?? this.#explainMissing(fullTraces, what);
+    const isFullTraceBetter = incompleteness(fullTraceEpisode) < incompleteness(recentEpisode);
+    const episodeDescription = isPast ? "a write from before this moment" : "a write";
+    return (
+      (isFullTraceBetter ? fullTraceEpisode : recentEpisode) ??
+      this.#explainMissing(fullTraces, episodeDescription)
+    );
   }
 
   #fetch(range: TraceRange): Promise<Traces> {
     return fetchTraces(this.#options, this.#options.cluster().links.values(), range);
   }
 
-  #explainMissing({ records, problems }: Traces, what: string): string {
+  #explainMissing({ records, problems }: Traces, episodeDescription: string): string {
     if (records.length > 0) {
-      return `The nodes' traces do not show ${what}: they hold only the recent past.`;
+      return `The nodes' traces do not show ${episodeDescription}: they hold only the recent past.`;
     }
-    const [first] = problems;
-    const example = first === undefined ? "" : ` (${first[0]}: ${first[1]})`;
+    const [firstProblem] = problems;
+    const example = firstProblem === undefined ? "" : ` (${firstProblem[0]}: ${firstProblem[1]})`;
     return `No node's trace can be read${example}.`;
   }
 }
@@ -200,19 +207,19 @@ function incompleteness(write: Episode | null): number {
 
 /**
  * Whether the traces show the leader's win but not yet its first commit. On slow disks or links,
- * that commit takes longer than {@link SETTLING_MS}.
+ * that commit takes longer than {@link ELECTION_SETTLE_MS}.
  */
 function endsBeforeCommit({ records }: Traces, leaderPeriod: LeaderPeriod | undefined): boolean {
   const leaderEvents =
     records.find(({ nodeId }) => nodeId === leaderPeriod?.id)?.electionEvents ?? [];
-  const has = (transition: "won" | "committed"): boolean =>
+  const hasTransition = (transition: "won" | "committed"): boolean =>
     leaderEvents.some(
       (event) => event.term === leaderPeriod?.term && isTransition(event, transition),
     );
-  return has("won") && !has("committed");
+  return hasTransition("won") && !hasTransition("committed");
 }
 
-function hasSeenResult({ electionEvents }: NodeRecord, term: number): boolean {
+function hasSeenElectionResult({ electionEvents }: NodeRecord, term: number): boolean {
   return electionEvents.some(
     (event) =>
       event.term >= term &&
@@ -230,7 +237,11 @@ type Cursor = Pick<TracePage, "bootId" | "position">;
 const PAGE_TIMEOUT_MS = 10_000;
 
 interface TraceAccess {
-  readonly read: (address: string, after: Cursor | null, timeoutMs: number) => Promise<TracePage>;
+  readonly readPage: (
+    address: string,
+    after: Cursor | null,
+    timeoutMs: number,
+  ) => Promise<TracePage>;
   readonly nowMs: () => number;
 }
 
@@ -246,7 +257,7 @@ interface TraceRange {
    * Returns true once the wanted events have been read. One more page is then read, for the events
    * that follow them.
    */
-  readonly isReached?: (record: NodeRecord) => boolean;
+  readonly hasWantedEvents?: (record: NodeRecord) => boolean;
 }
 
 /**
@@ -289,7 +300,7 @@ async function fetchTraces(
   return traces;
 }
 
-function whyUnreadable({ verdict: linkState, via }: NodeLink): string | null {
+function whyUnreadable({ linkState, via }: NodeLink): string | null {
   if (linkState !== "live") return MISSING_TRACE_REASONS[linkState];
   return via === undefined ? null : NO_DIRECT_LINK_REASON;
 }
@@ -297,16 +308,16 @@ function whyUnreadable({ verdict: linkState, via }: NodeLink): string | null {
 /** Returns why the trace could not be read to its end, or null. */
 async function fetchTrace(
   traces: ClusterTraces,
-  { read, nowMs }: TraceAccess,
+  { readPage, nowMs }: TraceAccess,
   { id, address }: { readonly id: NodeId; readonly address: string },
-  { start, pagesMax, isReached }: TraceRange,
+  { start, pagesMax, hasWantedEvents }: TraceRange,
 ): Promise<string | null> {
-  let after = start;
+  let cursor = start;
   let hasReadWantedEvents = false;
   for (let pages = 0; pages < pagesMax; pages += 1) {
     let page: TracePage;
     try {
-      page = await read(address, after, PAGE_TIMEOUT_MS);
+      page = await readPage(address, cursor, PAGE_TIMEOUT_MS);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       return describeFailure(error);
@@ -317,8 +328,8 @@ async function fetchTrace(
     if (!page.hasMore) traces.estimateSkew(nowMs(), id);
     if (!page.hasMore || hasReadWantedEvents) break;
     const record = traces.records.find(({ nodeId }) => nodeId === id);
-    hasReadWantedEvents = record !== undefined && isReached?.(record) === true;
-    after = page;
+    hasReadWantedEvents = record !== undefined && hasWantedEvents?.(record) === true;
+    cursor = page;
   }
   return null;
 }

@@ -6,16 +6,18 @@ import type { UiState } from "../controls/ui-state.ts";
 import type { Paint } from "../text/paint.ts";
 
 /** For how long after an election the status line offers to replay it. */
-const OFFER_MS = 30_000;
+const REPLAY_OFFER_MS = 30_000;
 
 /** The leader that was elected in the last few seconds while the dashboard watched, or null. */
 export function recentElection({ leaderPeriods }: Timeline, nowMs: number): LeaderPeriod | null {
   const last = leaderPeriods.at(-1);
-  if (last === undefined || last.id === null || nowMs - last.atMs > OFFER_MS) return null;
+  if (last === undefined || last.id === null || nowMs - last.atMs > REPLAY_OFFER_MS) return null;
   // Only a higher term means an election. A leader that the dashboard merely lost contact with for
   // a while keeps its term.
-  const earlier = leaderPeriods.slice(0, -1);
-  return earlier.length > 0 && earlier.every(({ term }) => term < last.term) ? last : null;
+  const earlierPeriods = leaderPeriods.slice(0, -1);
+  return earlierPeriods.length > 0 && earlierPeriods.every(({ term }) => term < last.term)
+    ? last
+    : null;
 }
 
 /**
@@ -30,7 +32,7 @@ export function withNotices(
 ): string {
   if (ui.mode !== "browse" && ui.mode !== "slow") return status;
   const election = ui.mode === "browse" ? recentElection(view.timeline, view.nowMs) : null;
-  const offers =
+  const replayOfferVariants =
     election === null || (ui.replayedAtMs ?? -Infinity) >= election.atMs
       ? []
       : [
@@ -38,20 +40,20 @@ export function withNotices(
           "e replays the election",
           "e replays it",
         ];
-  const load = ui.isLoadRunning ? ["● demo load"] : [];
-  const available = columns - widthOf(stripVTControlCharacters(status)) - 1;
-  const notice = [...offers.map((offer) => [offer, ...load]), load]
+  const loadIndicator = ui.isLoadRunning ? ["● demo load"] : [];
+  const freeColumns = columns - widthOf(stripVTControlCharacters(status)) - 1;
+  const notice = [...replayOfferVariants.map((offer) => [offer, ...loadIndicator]), loadIndicator]
     .map((parts) => parts.join("   "))
-    .find((text) => text !== "" && widthOf(text) + 2 <= available);
+    .find((text) => text !== "" && widthOf(text) + 2 <= freeColumns);
   if (notice === undefined) return status;
-  return status + " ".repeat(available - widthOf(notice)) + paint.tone("accent", notice);
+  return status + " ".repeat(freeColumns - widthOf(notice)) + paint.tone("accent", notice);
 }
 
 /**
  * The current step of the slow-motion replay as text, for a terminal that is too small for panels.
  * Null if no replay is shown.
  */
-export function stepSentences({
+export function replayStepLines({
   mode,
   page,
   playback,

@@ -44,8 +44,8 @@ export class Player {
    */
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     try {
-      const found = (await this.#source?.find(kind, atMs)) ?? "No traces are available.";
-      return typeof found === "string" ? found : foldEpisode(found);
+      const episodeOrReason = (await this.#source?.find(kind, atMs)) ?? "No traces are available.";
+      return typeof episodeOrReason === "string" ? episodeOrReason : foldEpisode(episodeOrReason);
     } catch (error) {
       return `Cannot read the traces: ${error instanceof Error ? error.message : String(error)}`;
     }
@@ -54,19 +54,22 @@ export class Player {
   /** Plays the last episode of this kind at or before `atMs`. */
   replay(kind: Episode["kind"], atMs: number): void {
     const uiStore = this.#uiStore;
-    this.#load(kind, atMs, (found) => {
+    this.#load(kind, atMs, (episodeOrReason) => {
       const { mode, page, playback, replayedAtMs } = uiStore.ui();
       // If a prompt or the help was opened during the load, do not start the replay: it would
       // receive the keys meant for them.
       if (mode !== "browse" && mode !== "slow") {
         uiStore.setUi({ message: null });
-      } else if (typeof found === "string") {
-        uiStore.setUi({ message: { severity: "warning", text: found }, noEpisodeReason: found });
+      } else if (typeof episodeOrReason === "string") {
+        uiStore.setUi({
+          message: { severity: "warning", text: episodeOrReason },
+          noEpisodeReason: episodeOrReason,
+        });
       } else {
         uiStore.setUi({
           mode: "slow",
           page: page === "sequence" ? "nodes" : page,
-          playback: startPlayback(found, playback?.speed),
+          playback: startPlayback(episodeOrReason, playback?.speed),
           replayedAtMs: kind === "election" ? atMs : replayedAtMs,
           isPlaying: false,
           message: null,
@@ -85,8 +88,8 @@ export class Player {
   onViewChange(action: ViewAction, before: UiState, atMs: number): void {
     const uiStore = this.#uiStore;
     const { page, frozenMoment, playback } = uiStore.ui();
-    const isOpened = page === "sequence" && action === "page";
-    if (page === before.page && !isOpened && action !== "back") {
+    const hasOpenedSequencePage = page === "sequence" && action === "page";
+    if (page === before.page && !hasOpenedSequencePage && action !== "back") {
       if (page === "sequence" && frozenMoment !== before.frozenMoment) {
         this.#showSequence(playback?.episode.kind ?? "election", atMs);
       }
@@ -95,7 +98,7 @@ export class Player {
     this.cancel();
     if (uiStore.ui().mode === "slow") return;
     uiStore.setUi({ playback: null, noEpisodeReason: null });
-    if (isOpened) this.#showSequence("election", atMs);
+    if (hasOpenedSequencePage) this.#showSequence("election", atMs);
   }
 
   /**
@@ -120,37 +123,42 @@ export class Player {
     }
   }
 
-  animate(passedMs: number): void {
+  animate(elapsedMs: number): void {
     const { mode, playback } = this.#uiStore.ui();
     if (mode !== "slow" || playback === null || playback.playState === "paused") return;
-    this.#uiStore.setUi({ playback: advance(playback, passedMs) });
+    this.#uiStore.setUi({ playback: advance(playback, elapsedMs) });
   }
 
   #showSequence(kind: Episode["kind"], atMs: number): void {
     const uiStore = this.#uiStore;
-    this.#load(kind, atMs, (found) => {
+    this.#load(kind, atMs, (episodeOrReason) => {
       const shown = uiStore.ui().playback?.episode;
-      if (typeof found === "string") uiStore.setUi({ playback: null, noEpisodeReason: found });
-      else if (
-        found.title !== shown?.title ||
-        unfoldedStepCount(found) !== unfoldedStepCount(shown)
+      if (typeof episodeOrReason === "string") {
+        uiStore.setUi({ playback: null, noEpisodeReason: episodeOrReason });
+      } else if (
+        episodeOrReason.title !== shown?.title ||
+        unfoldedStepCount(episodeOrReason) !== unfoldedStepCount(shown)
       ) {
-        uiStore.setUi({ playback: { ...startPlayback(found), playState: "paused" } });
+        uiStore.setUi({ playback: { ...startPlayback(episodeOrReason), playState: "paused" } });
       }
     });
   }
 
-  #load(kind: Episode["kind"], atMs: number, show: (found: Episode | string) => void): void {
+  #load(
+    kind: Episode["kind"],
+    atMs: number,
+    show: (episodeOrReason: Episode | string) => void,
+  ): void {
     this.cancel();
-    const request = this.#latestRequestId;
+    const requestId = this.#latestRequestId;
     this.#queuedLoad = async () => {
-      const found = await this.find(kind, atMs);
-      if (request === this.#latestRequestId) show(found);
+      const episodeOrReason = await this.find(kind, atMs);
+      if (requestId === this.#latestRequestId) show(episodeOrReason);
     };
-    this.#loading ??= this.#drain();
+    this.#loading ??= this.#runQueuedLoads();
   }
 
-  async #drain(): Promise<void> {
+  async #runQueuedLoads(): Promise<void> {
     for (let next = this.#queuedLoad; next !== null; next = this.#queuedLoad) {
       this.#queuedLoad = null;
       await next();
@@ -181,8 +189,10 @@ export function controlPlayback(
       return { mode: "browse", page: "sequence", scrollAnchor: null, message: null };
     case "leavePlayback": {
       const page = TABS[Number(key) - 1];
-      const closed = { mode: "browse", playback: null, message: null } as const;
-      return page === undefined ? closed : { ...closed, page, scrollAnchor: null };
+      const withoutPlayback = { mode: "browse", playback: null, message: null } as const;
+      return page === undefined
+        ? withoutPlayback
+        : { ...withoutPlayback, page, scrollAnchor: null };
     }
   }
 }

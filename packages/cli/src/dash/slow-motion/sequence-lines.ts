@@ -1,5 +1,5 @@
 import type { Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
-import { fit, graphemesOf, printable, truncate, widthOf } from "../text/format.ts";
+import { padOrTruncate, graphemesOf, printable, truncate, widthOf } from "../text/format.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 import {
   type Arrow,
@@ -13,8 +13,8 @@ import {
 } from "./sequence.ts";
 
 /** Columns for the marker, the step's number and its time. */
-const GUTTER = 14;
-const HEAD_ROWS = 2;
+const GUTTER_COLUMNS = 14;
+const HEADER_ROWS = 2;
 
 /**
  * The width of a lane, which is one node's vertical strip in the sequence diagram. `wanted` is
@@ -100,7 +100,7 @@ function columnOf({ laneWidth }: Layout, lane: number): number {
  * A row with only the vertical lifelines. A node's lifeline is dotted if no trace of its Raft
  * events is available.
  */
-function lifelines(layout: Layout): Row {
+function lifelinesRow(layout: Layout): Row {
   const row = new Row(layout.columns);
   for (const [at, { isTraced }] of layout.lanes.entries()) {
     row.put(columnOf(layout, at), isTraced ? "│" : ":", "frame");
@@ -109,13 +109,13 @@ function lifelines(layout: Layout): Row {
 }
 
 /** The lanes' names, and their nodes' roles in `states`. */
-function headRows(layout: Layout, states: Step["states"] | undefined): readonly Row[] {
+function headerRows(layout: Layout, states: Step["states"] | undefined): readonly Row[] {
   const [names, roles] = [new Row(layout.columns), new Row(layout.columns)];
-  for (const [at, { id, name, isTraced, absence }] of layout.lanes.entries()) {
+  for (const [at, { id, name, isTraced, absenceText }] of layout.lanes.entries()) {
     const [column, width] = [columnOf(layout, at), layout.laneWidth - 1];
     const state = id === null ? undefined : states?.get(id);
     names.centre(column, truncate(name, width), "bold");
-    if (!isTraced) roles.centre(column, truncate(absence, width), "warning");
+    if (!isTraced) roles.centre(column, truncate(absenceText, width), "warning");
     else if (state !== undefined) {
       roles.centre(column, shortRole(state, width), ROLE_TONES[state.role]);
     }
@@ -133,7 +133,7 @@ function shortRole(state: NodeSnapshot, columns: number): string {
 }
 
 function arrowRow(layout: Layout, arrow: Arrow): Row {
-  const row = lifelines(layout);
+  const row = lifelinesRow(layout);
   const [from, to] = [columnOf(layout, arrow.from), columnOf(layout, arrow.to)];
   const [left, right] = [Math.min(from, to), Math.max(from, to)];
   const tone = ARROW_TONES[arrow.verdict];
@@ -164,8 +164,8 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
  * arrows, and those of other nodes below.
  */
 function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep): readonly Row[] {
-  const badges = (shown: SequenceStep["changes"]): Row[] => {
-    const row = lifelines(layout);
+  const roleChangeRows = (shown: SequenceStep["changes"]): Row[] => {
+    const row = lifelinesRow(layout);
     for (const { lane: at, state } of shown) {
       const text = shortRole(state, shown.length > 1 ? layout.laneWidth - 2 : Infinity);
       row.centre(columnOf(layout, at), `[${text}]`, ROLE_TONES[state.role]);
@@ -175,13 +175,13 @@ function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep)
   const [arrow] = arrows;
   if (arrow !== undefined) {
     return [
-      ...badges(changes.filter((change) => change.lane === arrow.from)),
+      ...roleChangeRows(changes.filter((change) => change.lane === arrow.from)),
       ...arrows.map((one) => arrowRow(layout, one)),
-      ...badges(changes.filter((change) => change.lane !== arrow.from)),
+      ...roleChangeRows(changes.filter((change) => change.lane !== arrow.from)),
     ];
   }
-  if (changes.length > 0) return badges(changes);
-  const row = lifelines(layout);
+  if (changes.length > 0) return roleChangeRows(changes);
+  const row = lifelinesRow(layout);
   const column = columnOf(layout, lane);
   row.put(column, "●", "plain");
   if (!layout.hasSentences) row.putBeside(column, column, printable(step.sentence), "dim");
@@ -194,15 +194,15 @@ function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep)
  */
 let lastDrawn: { episode: Episode; columns: number; rows: readonly (readonly Row[])[] } | undefined;
 
-/** The sequence diagram, scrolled so that step number `current` is visible and marked. */
+/** The sequence diagram, scrolled so that step number `currentStepIndex` is visible and marked. */
 export function sequenceLines(
   episode: Episode,
-  current: number,
+  currentStepIndex: number,
   size: { readonly columns: number; readonly rows: number },
   paint: Paint,
 ): { readonly lines: readonly string[]; readonly isComplete: boolean } {
   const { lanes, steps } = buildSequence(episode);
-  const available = size.columns - GUTTER;
+  const available = size.columns - GUTTER_COLUMNS;
   const hasSentences = available - lanes.length * LANE_COLUMNS.wanted >= SENTENCE_MIN_COLUMNS;
   const evenLaneWidth = Math.floor(available / Math.max(1, lanes.length));
   const laneWidth = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, evenLaneWidth);
@@ -212,32 +212,34 @@ export function sequenceLines(
     hasSentences,
     columns: hasSentences ? laneWidth * lanes.length : available,
   };
-  const bodyRows = Math.max(1, size.rows - HEAD_ROWS);
+  const bodyRows = Math.max(1, size.rows - HEADER_ROWS);
   if (lastDrawn?.episode !== episode || lastDrawn.columns !== size.columns) {
     lastDrawn = { episode, columns: size.columns, rows: steps.map((one) => stepRows(layout, one)) };
   }
-  const drawn = lastDrawn.rows;
-  const isSpaced = drawn.flat().length + steps.length <= bodyRows;
-  const empty = { row: lifelines(layout), at: -1, step: null };
-  const rows = drawn.flatMap((parts, at) => [
-    ...(isSpaced ? [empty] : []),
+  const rowsByStep = lastDrawn.rows;
+  const hasRoomForSpacers = rowsByStep.flat().length + steps.length <= bodyRows;
+  const spacer = { row: lifelinesRow(layout), at: -1, step: null };
+  const rows = rowsByStep.flatMap((parts, at) => [
+    ...(hasRoomForSpacers ? [spacer] : []),
     ...parts.map((row, part) => ({
       row,
       at,
       step: part === 0 ? (episode.steps[at] ?? null) : null,
     })),
   ]);
-  while (rows.length < bodyRows) rows.push(empty);
+  while (rows.length < bodyRows) rows.push(spacer);
   const centredFirstRow =
-    rows.findIndex(({ at }) => at === current) - Math.floor((bodyRows - 1) / 2);
-  const first = Math.max(0, Math.min(centredFirstRow, rows.length - bodyRows));
+    rows.findIndex(({ at }) => at === currentStepIndex) - Math.floor((bodyRows - 1) / 2);
+  const firstVisibleRow = Math.max(0, Math.min(centredFirstRow, rows.length - bodyRows));
   // The header shows the roles that the nodes had just before the first visible step.
-  const states = statesBefore(episode, (rows[first - 1]?.at ?? -1) + 1);
-  const head = headRows(layout, states).map((row) => " ".repeat(GUTTER) + row.painted(paint));
-  const body = rows.slice(first, first + bodyRows).map(({ row, at, step }) => {
-    if (step === null) return " ".repeat(GUTTER) + row.painted(paint);
-    const tone = at === current ? "bold" : "dim";
-    const gutter = `${at === current ? "▸" : " "}${fit(String(at + 1), 3, "right")} ${fit(offsetText(step), 8, "right")} `;
+  const states = statesBefore(episode, (rows[firstVisibleRow - 1]?.at ?? -1) + 1);
+  const head = headerRows(layout, states).map(
+    (row) => " ".repeat(GUTTER_COLUMNS) + row.painted(paint),
+  );
+  const body = rows.slice(firstVisibleRow, firstVisibleRow + bodyRows).map(({ row, at, step }) => {
+    if (step === null) return " ".repeat(GUTTER_COLUMNS) + row.painted(paint);
+    const tone = at === currentStepIndex ? "bold" : "dim";
+    const gutter = `${at === currentStepIndex ? "▸" : " "}${padOrTruncate(String(at + 1), 3, "right")} ${padOrTruncate(offsetText(step), 8, "right")} `;
     const sentence = truncate(` ${printable(step.sentence)}`, available - layout.columns);
     return paint.tone(tone, gutter) + row.painted(paint) + paint.tone(tone, sentence);
   });

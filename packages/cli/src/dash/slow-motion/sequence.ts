@@ -14,10 +14,10 @@ export interface Lane {
   readonly id: NodeId | null;
   readonly name: string;
   /** The node's state before the first step. Null for the client, and for a node without a trace. */
-  readonly first: NodeSnapshot | null;
+  readonly initialState: NodeSnapshot | null;
   readonly isTraced: boolean;
   /** Shown in place of a role if the node has no trace, such as "killed T3" (killed in term 3). */
-  readonly absence: string;
+  readonly absenceText: string;
 }
 
 export interface SequenceStep {
@@ -42,9 +42,9 @@ export function buildSequence(episode: Episode): {
   const lanes = ids.map((id) => ({
     id,
     name: printable(id ?? "client"),
-    first: (id === null ? null : statesBefore(episode, 0)?.get(id)) ?? null,
+    initialState: (id === null ? null : statesBefore(episode, 0)?.get(id)) ?? null,
     isTraced: id === null || episode.steps.some(({ states }) => states.has(id)),
-    absence: absenceText(id === null ? undefined : episode.unavailableNodes?.get(id)),
+    absenceText: formatUntracedLabel(id === null ? undefined : episode.unavailableNodes?.get(id)),
   }));
   const steps = episode.steps.map((step, at) => {
     const before = statesBefore(episode, at) ?? step.states;
@@ -65,9 +65,11 @@ export function buildSequence(episode: Episode): {
   return { lanes, steps };
 }
 
-function absenceText(absence: Unavailability | undefined): string {
-  if (absence === undefined) return "no trace";
-  return absence.term === null ? absence.condition : `${absence.condition} T${absence.term}`;
+function formatUntracedLabel(unavailability: Unavailability | undefined): string {
+  if (unavailability === undefined) return "no trace";
+  return unavailability.term === null
+    ? unavailability.condition
+    : `${unavailability.condition} T${unavailability.term}`;
 }
 
 /** The nodes' states before step number `at`. */
@@ -77,8 +79,8 @@ export function statesBefore({ steps }: Episode, at: number): Step["states"] | u
 
 /** A role and a term: "candidate T8". */
 export function roleText({ role, term, isVoter }: NodeSnapshot): string {
-  const word = role === "follower" && !isVoter ? "learner" : role;
-  return `${word === "preCandidate" ? "pre-candidate" : word} T${term}`;
+  const shownRole = role === "follower" && !isVoter ? "learner" : role;
+  return `${shownRole === "preCandidate" ? "pre-candidate" : shownRole} T${term}`;
 }
 
 /** The time since the episode's first step: "+12.4 ms". Empty if the traces do not tell. */

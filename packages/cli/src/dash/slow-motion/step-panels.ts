@@ -1,4 +1,4 @@
-import { fit, printable, truncate } from "../text/format.ts";
+import { padOrTruncate, printable, truncate } from "../text/format.ts";
 import { wrapWords } from "../text/sentences.ts";
 import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/layout.ts";
@@ -24,14 +24,14 @@ function wrapAndTruncate(
  * Draws a page of a step-by-step replay, with the sentence that explains the current step at the
  * bottom. `draw` fills the rows above the sentence.
  */
-export function pageWithSentence(
+export function pageWithExplanation(
   playback: Playback,
   size: Size,
   paint: Paint,
   draw: (available: Size) => readonly string[],
 ): readonly string[] {
   const rows = Math.max(4, Math.floor(size.rows / 3));
-  const sentence = sentencePanel(playback, { ...size, rows }, paint);
+  const sentence = explanationPanel(playback, { ...size, rows }, paint);
   return [...draw({ ...size, rows: size.rows - sentence.length }), ...sentence];
 }
 
@@ -40,7 +40,11 @@ export function pageWithSentence(
  * missing traces. Its height fits the replay's longest sentence, so that nothing moves between
  * steps. Its lower border is a progress bar.
  */
-function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): readonly string[] {
+function explanationPanel(
+  { episode, step }: Playback,
+  size: Size,
+  paint: Paint,
+): readonly string[] {
   const columns = size.columns - 4;
   const longestSentenceRows = Math.max(
     1,
@@ -90,15 +94,15 @@ const NUMBER_COLUMNS = 6;
 export function stepList({ episode, step }: Playback, size: Size, paint: Paint): readonly string[] {
   const lines = episode.steps.flatMap(({ sentence }, at) =>
     wrapAndTruncate([sentence], size.columns - NUMBER_COLUMNS - 1).map((text, row) => {
-      const number =
-        row === 0 ? `${at === step ? "▸" : " "}${fit(String(at + 1), 3, "right")}` : "";
-      return { at, text: fit(number, NUMBER_COLUMNS) + text };
+      const stepLabel =
+        row === 0 ? `${at === step ? "▸" : " "}${padOrTruncate(String(at + 1), 3, "right")}` : "";
+      return { at, text: padOrTruncate(stepLabel, NUMBER_COLUMNS) + text };
     }),
   );
   const centredFirstRow =
     lines.findIndex(({ at }) => at === step) - Math.floor((size.rows - 1) / 2);
-  const first = Math.max(0, Math.min(centredFirstRow, lines.length - size.rows));
+  const firstVisibleRow = Math.max(0, Math.min(centredFirstRow, lines.length - size.rows));
   return lines
-    .slice(first, first + size.rows)
+    .slice(firstVisibleRow, firstVisibleRow + size.rows)
     .map(({ at, text }) => paint.tone(at === step ? "bold" : at < step ? "plain" : "dim", text));
 }

@@ -1,7 +1,7 @@
 import { printable, truncate, widthOf } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { wrapWords } from "../text/sentences.ts";
-import { blanks } from "../widgets/layout.ts";
+import { blankLines } from "../widgets/layout.ts";
 
 /** The text above the live view. */
 export interface Caption {
@@ -24,6 +24,6 @@ export function captionLines({ title, texts }: Caption, width: number, paint: Pa
   return [
     paint.tone("accent", heading + "─".repeat(width - widthOf(heading))),
     ...lines.map((line) => ` ${line}`),
-    ...blanks(rows - lines.length),
+    ...blankLines(rows - lines.length),
   ];
 }

@@ -5,7 +5,7 @@ import { truncate } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { Page } from "./page.ts";
 
-interface Lesson {
+interface StorySummary {
   readonly name: string;
   readonly question: string;
 }
@@ -19,23 +19,25 @@ export interface Chapter<Story> {
  * A menu of the Raft course's stories, grouped by chapter. Each story answers one question about
  * Raft. The menu's result is the story that the user picks.
  */
-export class CourseMenu<Story extends Lesson> extends Page<Story> {
+export class CourseMenu<Story extends StorySummary> extends Page<Story> {
   readonly #chapters: readonly Chapter<Story>[];
   readonly #stories: readonly Story[];
-  #selected = 0;
+  #selectedIndex = 0;
 
   /** @param selected - a position among the stories of all chapters */
   constructor(chapters: readonly Chapter<Story>[], selected: number) {
     super();
     this.#chapters = chapters;
     this.#stories = chapters.flatMap(({ stories }) => stories);
-    this.#move(selected);
+    this.#moveSelection(selected);
   }
 
   protected pressKey(name: string): void {
     if (name === "q" || name === "escape") this.end(0);
-    else if (name === "enter") this.end(this.#stories[this.#selected] ?? 0);
-    else if (bindingOf("slow", name)?.action === "stepPlayback") this.#move(stepsForKey(name));
+    else if (name === "enter") this.end(this.#stories[this.#selectedIndex] ?? 0);
+    else if (bindingOf("slow", name)?.action === "stepPlayback") {
+      this.#moveSelection(stepsForKey(name));
+    }
   }
 
   protected body({ columns, rows }: ScreenSize, paint: Paint): readonly string[] {
@@ -45,14 +47,14 @@ export class CourseMenu<Story extends Lesson> extends Page<Story> {
     for (const [at, { title, stories }] of this.#chapters.entries()) {
       lines.push(paint.tone("bold", truncate(` ${at + 1}. ${title}`, columns)));
       for (const story of stories) {
-        const isSelected = story === this.#stories[this.#selected];
+        const isSelected = story === this.#stories[this.#selectedIndex];
         if (isSelected) selectedRow = lines.length;
         const text = ` ${isSelected ? ">" : " "} ${story.name.padEnd(width)} ${story.question}`;
         lines.push(paint.tone(isSelected ? "accent" : "plain", truncate(text, columns)));
       }
     }
     const visibleCount = Math.max(1, rows - 3);
-    const first = Math.max(
+    const firstVisibleRow = Math.max(
       0,
       Math.min(selectedRow - Math.floor(visibleCount / 2), lines.length - visibleCount),
     );
@@ -61,9 +63,9 @@ export class CourseMenu<Story extends Lesson> extends Page<Story> {
     const title = ` A course in Raft: ${this.#stories.length} stories, each of which answers one question`;
     return [
       paint.tone("accent", truncate(title, columns)),
-      scrollHint("   ↑ more", first > 0),
-      ...lines.slice(first, first + visibleCount),
-      scrollHint("   ↓ more", first + visibleCount < lines.length),
+      scrollHint("   ↑ more", firstVisibleRow > 0),
+      ...lines.slice(firstVisibleRow, firstVisibleRow + visibleCount),
+      scrollHint("   ↓ more", firstVisibleRow + visibleCount < lines.length),
     ];
   }
 
@@ -71,7 +73,10 @@ export class CourseMenu<Story extends Lesson> extends Page<Story> {
     return ["↑↓ choose", "Enter play", "q quit"];
   }
 
-  #move(steps: number): void {
-    this.#selected = Math.max(0, Math.min(this.#selected + steps, this.#stories.length - 1));
+  #moveSelection(steps: number): void {
+    this.#selectedIndex = Math.max(
+      0,
+      Math.min(this.#selectedIndex + steps, this.#stories.length - 1),
+    );
   }
 }

@@ -5,7 +5,7 @@ import type { Interactive } from "../terminal/interactive.ts";
 import { toAscii } from "../text/ascii.ts";
 import { fitPainted } from "../text/format.ts";
 import { createPaint, type Paint } from "../text/paint.ts";
-import { blanks } from "../widgets/layout.ts";
+import { blankLines } from "../widgets/layout.ts";
 
 /**
  * Base class for a full-screen page with one line of key hints at the bottom. `ended` resolves with
@@ -45,7 +45,7 @@ export abstract class Page<Result> implements Interactive {
     while (hints.length > 1 && hints.join("  ").length >= columns) hints.splice(-2, 1);
     const keys = hints.map((hint) => hint.replace(/^\S+/u, (name) => paint.tone("accent", name)));
     const footer = fitPainted(` ${keys.join("  ")}`, columns);
-    const lines = [...body, ...blanks(rows - 1 - body.length), footer];
+    const lines = [...body, ...blankLines(rows - 1 - body.length), footer];
     return style.ascii ? lines.map(toAscii) : lines;
   }
 

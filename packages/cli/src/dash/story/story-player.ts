@@ -18,7 +18,7 @@ import type { Film } from "./film.ts";
 import { Page } from "./page.ts";
 
 /** On a smaller terminal, the nodes and a caption do not fit. */
-export const STORY_SCREEN_MIN: ScreenSize = { columns: 60, rows: 20 };
+export const STORY_MIN_SCREEN_SIZE: ScreenSize = { columns: 60, rows: 20 };
 
 interface PlayerOptions {
   /** Pauses before each new caption. */
@@ -50,7 +50,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     const next = advance(before, passedMs);
     this.#playback = next;
     if (waitsForEnter && film.steps[next.step]?.caption !== film.steps[step]?.caption) {
-      this.#playback = { ...before, elapsed: 1, playState: "paused" };
+      this.#playback = { ...before, stepProgress: 1, playState: "paused" };
     } else if (playState === "playing" && hasEnded(next)) {
       // Playback may have caught up with a recording that is still growing. In that case, keep
       // playing.
@@ -64,36 +64,44 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     if (name === "q" || name === "escape") return this.end("left");
     if (name === "enter" || name === "n") return this.#continue();
     const playback = this.#playback;
-    const { episode: film, elapsed, playState } = playback;
+    const { episode: film, stepProgress, playState } = playback;
     const action = bindingOf("slow", name)?.action;
-    if (action === "pausePlayback" && elapsed >= 1 && !(hasEnded(playback) && film.isComplete)) {
+    if (
+      action === "pausePlayback" &&
+      stepProgress >= 1 &&
+      !(hasEnded(playback) && film.isComplete)
+    ) {
       if (playState === "playing") this.#playback = { ...playback, playState: "paused" };
       else this.#continue();
     } else if (action !== undefined) this.#playback = handlePlaybackKey(action, name, playback);
   }
 
   protected body(size: ScreenSize, paint: Paint): readonly string[] {
-    const { episode: film, step: at } = this.#playback;
-    const step = film.steps[at];
+    const { episode: film, step: stepIndex } = this.#playback;
+    const step = film.steps[stepIndex];
     if (step === undefined) return wrapWords([`${film.name}: the nodes are starting…`], size);
     const frame = step.frameAt(messageProgress(this.#playback));
     const { columns, rows } = size;
     const title = `${step.isSimulated ? "SIMULATED · " : ""}${step.caption.title}`;
-    if (columns < STORY_SCREEN_MIN.columns || rows + 1 < STORY_SCREEN_MIN.rows) {
+    if (columns < STORY_MIN_SCREEN_SIZE.columns || rows + 1 < STORY_MIN_SCREEN_SIZE.rows) {
       return wrapWords([title, ...step.caption.texts, frame.sentence], size);
     }
-    const top = [
-      sceneHeader(frame.scene, { name: film.name, right: this.#position() }, columns, paint),
+    const headerLines = [
+      sceneHeader(frame.scene, { name: film.name, right: this.#positionLabel() }, columns, paint),
       ...captionLines({ ...step.caption, title }, columns, paint),
     ];
-    return [...top, ...sceneLines(frame, { columns, rows: rows - top.length }, paint)];
+    return [
+      ...headerLines,
+      ...sceneLines(frame, { columns, rows: rows - headerLines.length }, paint),
+    ];
   }
 
   protected keyHints(): string[] {
     const { playState, episode: film } = this.#playback;
-    const isWaiting = playState === "playing" && hasEnded(this.#playback) && !film.isComplete;
+    const isWaitingForNextStep =
+      playState === "playing" && hasEnded(this.#playback) && !film.isComplete;
     return [
-      isWaiting ? "… the nodes work" : "Enter continues",
+      isWaitingForNextStep ? "… the nodes work" : "Enter continues",
       playState === "playing" ? "space pause" : "space play",
       "←→ step",
       "- slower",
@@ -103,10 +111,10 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     ];
   }
 
-  #position(): string {
+  #positionLabel(): string {
     const { episode: film, step, playState, speed } = this.#playback;
-    const count = film.isComplete ? `/${film.steps.length}` : "";
-    return `${playState === "playing" ? "step" : "■ step"} ${step + 1}${count}${speed === 1 ? "" : ` ${speed}x`}`;
+    const totalSuffix = film.isComplete ? `/${film.steps.length}` : "";
+    return `${playState === "playing" ? "step" : "■ step"} ${step + 1}${totalSuffix}${speed === 1 ? "" : ` ${speed}x`}`;
   }
 
   #continue(): void {
@@ -114,7 +122,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     const isLast = playback.step >= playback.episode.steps.length - 1;
     if (isLast && playback.episode.isComplete) return this.end("finished");
     const next = isLast
-      ? { ...playback, elapsed: Math.min(1, playback.episode.steps.length) }
+      ? { ...playback, stepProgress: Math.min(1, playback.episode.steps.length) }
       : stepBy(playback, 1);
     this.#playback = { ...next, playState: "playing" };
   }

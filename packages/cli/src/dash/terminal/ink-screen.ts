@@ -44,7 +44,7 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
   const scheduler = new FrameScheduler(options.framesPerSecond);
   const stopListening = content.onChange(() => scheduler.request());
   const app = createElement(App, { ...options, scheduler });
-  const screen = render(app, {
+  const inkInstance = render(app, {
     stdin,
     stdout,
     stderr,
@@ -54,22 +54,22 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
     patchConsole: false,
     exitOnCtrlC: false,
   });
-  const releaseMouse = (): void => {
+  const disableMouseReports = (): void => {
     if (hasMouse) stdout.write(MOUSE_OFF);
   };
   if (hasMouse) stdout.write(MOUSE_ON);
-  process.once("exit", releaseMouse);
+  process.once("exit", disableMouseReports);
   try {
-    const exited = screen.waitUntilExit();
+    const exited = inkInstance.waitUntilExit();
     await Promise.race([options.ended, exited]);
-    screen.unmount();
+    inkInstance.unmount();
     await exited;
   } finally {
-    process.off("exit", releaseMouse);
-    releaseMouse();
+    process.off("exit", disableMouseReports);
+    disableMouseReports();
     stopListening();
     scheduler.stop();
-    screen.cleanup();
+    inkInstance.cleanup();
   }
 }
 
@@ -84,29 +84,29 @@ function App(
   const { content, scheduler, style, hasKeyboard, hasMouse, onFrame } = props;
   useSyncExternalStore(scheduler.subscribe, scheduler.frame);
   const size = useWindowSize();
-  const frames = useRef(0);
-  frames.current += 1;
-  onFrame(frames.current);
+  const frameCount = useRef(0);
+  frameCount.current += 1;
+  onFrame(frameCount.current);
   const lines = content.lines(size, style);
   const { stdout } = useStdout();
-  const shown = useRef<Screen | null>(null);
+  const lastDrawnScreen = useRef<Screen | null>(null);
   useLayoutEffect(() => {
     const screen = { ...size, lines };
-    const output = repaint(shown.current, screen);
-    shown.current = screen;
+    const output = repaint(lastDrawnScreen.current, screen);
+    lastDrawnScreen.current = screen;
     if (output !== "") stdout.write(output);
   });
   // Repaint everything after any resize: a terminal that was resized and resized back has the same
   // size, but may have lost its contents.
   useEffect(() => {
     const invalidate = (): void => {
-      shown.current = null;
+      lastDrawnScreen.current = null;
     };
     stdout.on("resize", invalidate);
     return () => void stdout.off("resize", invalidate);
   }, [stdout]);
   const repaintAll = useCallback(() => {
-    shown.current = null;
+    lastDrawnScreen.current = null;
     scheduler.request();
   }, [scheduler]);
   const suspend = useJobControl(hasMouse, repaintAll);
@@ -150,7 +150,7 @@ function InputListener({
 function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
   const { suspendTerminal } = useApp();
   const { stdout } = useStdout();
-  const stopJob = useRef<(() => void) | null>(null);
+  const suspendProcessGroup = useRef<(() => void) | null>(null);
   useEffect(() => {
     let isMounted = true;
     let isTerminalReleased = false;
@@ -175,14 +175,14 @@ function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
     // Set the terminal up again on SIGCONT: the process may have been stopped by SIGSTOP, which
     // cannot be caught, and the shell may have changed the terminal's modes meanwhile.
     const onContinue = (): void => void releaseAndReclaimTerminal();
-    stopJob.current = () => void releaseAndReclaimTerminal(() => stop(PROCESS_GROUP));
+    suspendProcessGroup.current = () => void releaseAndReclaimTerminal(() => stop(PROCESS_GROUP));
     process.on("SIGTSTP", onStop).on("SIGCONT", onContinue);
     return () => {
       isMounted = false;
       process.off("SIGTSTP", onStop).off("SIGCONT", onContinue);
     };
   }, [suspendTerminal, stdout, hasMouse, onResumed]);
-  return () => stopJob.current?.();
+  return () => suspendProcessGroup.current?.();
 }
 
 /** Limits the rate at which the screen is redrawn. */
@@ -190,7 +190,7 @@ class FrameScheduler {
   readonly #intervalMs: number;
   readonly #listeners: Set<() => void> = new Set();
   #frame = 0;
-  #lastAtMs = -Infinity;
+  #lastFrameAtMs = -Infinity;
   #timer: NodeJS.Timeout | null = null;
 
   constructor(framesPerSecond: number) {
@@ -200,7 +200,7 @@ class FrameScheduler {
   /** Schedules a frame, at least one interval after the previous one. */
   request(): void {
     if (this.#timer !== null) return;
-    const waitMs = this.#lastAtMs + this.#intervalMs - performance.now();
+    const waitMs = this.#lastFrameAtMs + this.#intervalMs - performance.now();
     // Always asynchronous, so that all changes of one event loop iteration share a frame.
     this.#timer = setTimeout(() => this.#draw(), Math.max(0, waitMs));
   }
@@ -221,7 +221,7 @@ class FrameScheduler {
 
   #draw(): void {
     this.#timer = null;
-    this.#lastAtMs = performance.now();
+    this.#lastFrameAtMs = performance.now();
     this.#frame += 1;
     for (const listener of this.#listeners) {
       listener();

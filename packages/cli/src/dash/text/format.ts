@@ -5,7 +5,7 @@ import { formatBytes } from "@quorate/wire/text";
  * ASCII and the dashboard's own glyphs, which all take one column. Measuring other text needs
  * grapheme segmentation, which is too slow for every line of every frame.
  */
-const NARROW = /^[ -~·×±§–—…‖←-↓≠─-◔★☆♥✓✗\u2800-\u28FF]*$/u;
+const SINGLE_WIDTH_TEXT = /^[ -~·×±§–—…‖←-↓≠─-◔★☆♥✓✗\u2800-\u28FF]*$/u;
 
 /** Matches an ANSI colour code. It has a capture group, so that `split` keeps the codes. */
 export const COLOUR_CODE: RegExp = new RegExp(
@@ -16,8 +16,8 @@ export const COLOUR_CODE: RegExp = new RegExp(
 const SEGMENTER = new Intl.Segmenter();
 
 /** Whether each code unit of `text` is a character of one column. */
-export function isNarrow(text: string): boolean {
-  return NARROW.test(text);
+export function isSingleWidth(text: string): boolean {
+  return SINGLE_WIDTH_TEXT.test(text);
 }
 
 /** Caches text widths, because every frame measures nearly the same lines. */
@@ -26,7 +26,7 @@ const WIDTH_CACHE_MAX = 1000;
 
 /** Columns that `text` takes on a terminal. */
 export function widthOf(text: string): number {
-  if (NARROW.test(text)) return text.length;
+  if (SINGLE_WIDTH_TEXT.test(text)) return text.length;
   const width = WIDTH_CACHE.get(text) ?? stringWidth(text);
   if (WIDTH_CACHE.size >= WIDTH_CACHE_MAX) WIDTH_CACHE.clear();
   WIDTH_CACHE.set(text, width);
@@ -43,8 +43,10 @@ export function paintedWidthOf(text: string): number {
  * Truncated text loses its colours.
  */
 export function fitPainted(text: string, columns: number): string {
-  const missing = columns - paintedWidthOf(text);
-  return missing < 0 ? fit(text.replaceAll(COLOUR_CODE, ""), columns) : text + " ".repeat(missing);
+  const paddingColumns = columns - paintedWidthOf(text);
+  return paddingColumns < 0
+    ? padOrTruncate(text.replaceAll(COLOUR_CODE, ""), columns)
+    : text + " ".repeat(paddingColumns);
 }
 
 /**
@@ -60,13 +62,13 @@ export function printable(text: string): string {
 
 /** Splits `text` into user-perceived characters. */
 export function graphemesOf(text: string): readonly string[] {
-  if (NARROW.test(text)) return text.split("");
+  if (SINGLE_WIDTH_TEXT.test(text)) return text.split("");
   return Array.from(SEGMENTER.segment(text), ({ segment }) => segment);
 }
 
 /** As many whole characters from the start of `text` as fit in `columns`. */
-export function head(text: string, columns: number): string {
-  if (NARROW.test(text)) return text.slice(0, Math.max(0, columns));
+export function prefixThatFits(text: string, columns: number): string {
+  if (SINGLE_WIDTH_TEXT.test(text)) return text.slice(0, Math.max(0, columns));
   let width = 0;
   for (const { segment, index } of SEGMENTER.segment(text)) {
     width += widthOf(segment);
@@ -76,22 +78,28 @@ export function head(text: string, columns: number): string {
 }
 
 /** Like {@link truncate}, but keeps the end of `text`. */
-export function tail(text: string, columns: number): string {
+export function truncateStart(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   const characters = graphemesOf(text);
   let width = 1;
-  const lastDroppedIndex = characters.findLastIndex((one) => (width += widthOf(one)) > columns);
+  const lastDroppedIndex = characters.findLastIndex(
+    (character) => (width += widthOf(character)) > columns,
+  );
   return `…${characters.slice(lastDroppedIndex + 1).join("")}`;
 }
 
 /** Truncates `text` to at most `columns`, with an ellipsis if it was too long. */
 export function truncate(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
-  return columns <= 0 ? "" : `${head(text, columns - 1)}…`;
+  return columns <= 0 ? "" : `${prefixThatFits(text, columns - 1)}…`;
 }
 
 /** Pads or truncates `text` to exactly `columns`. */
-export function fit(text: string, columns: number, align: "left" | "right" = "left"): string {
+export function padOrTruncate(
+  text: string,
+  columns: number,
+  align: "left" | "right" = "left",
+): string {
   const kept = truncate(text, columns);
   const padding = " ".repeat(Math.max(0, columns - widthOf(kept)));
   return align === "left" ? kept + padding : padding + kept;
@@ -130,13 +138,13 @@ export function compactDuration(ms: number): string {
 }
 
 /** A latency without its unit: "0.3", "8.4", "120". */
-export function milliseconds(ms: number | null): string {
+export function compactLatency(ms: number | null): string {
   if (ms === null) return "-";
   return ms < 9.95 ? ms.toFixed(1) : String(Math.round(ms));
 }
 
 /** Formats a size of memory or disk space: "70M". */
-export function bytes(size: number): string {
+export function compactBytes(size: number): string {
   return formatBytes(size, "compact");
 }
 

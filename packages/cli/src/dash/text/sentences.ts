@@ -1,17 +1,17 @@
 import { reportSecurity } from "../../cluster/health/security-report.ts";
-import { head, printable, truncate, widthOf } from "./format.ts";
+import { prefixThatFits, printable, truncate, widthOf } from "./format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 
 /** Rewrites the `quorate ...` commands in a text, so that this user can run them as shown. */
-type Hint = (text: string) => string;
+type CommandRewriter = (text: string) => string;
 
 /** The cluster's state as sentences, for small terminals and screen readers. */
-export function sentences({
+export function clusterStateSentences({
   view,
   hint,
 }: {
   readonly view: ClusterView;
-  readonly hint: Hint;
+  readonly hint: CommandRewriter;
 }): readonly string[] {
   if (view.health === "connecting") return ["connecting."];
   if (view.health === "waiting") return ["the nodes have no data, and are waiting."];
@@ -28,22 +28,24 @@ function summary({ report, rows, health, noLeaderForMs }: ClusterView): string {
       ? `no leader for ${(noLeaderForMs / 1000).toFixed(1)} s`
       : `leader ${report.leader.id}`;
   const commit = Math.max(0, ...rows.map((row) => row.status?.commitIndex ?? 0));
-  const quorum = health === "noQuorum" ? ` (no quorum: ${report.quorum} needed)` : "";
+  const noQuorumNote = health === "noQuorum" ? ` (no quorum: ${report.quorum} needed)` : "";
   return (
-    `${leader}, term ${report.term ?? 0}, ${report.up}/${report.size} up${quorum}, ` +
+    `${leader}, term ${report.term ?? 0}, ${report.up}/${report.size} up${noQuorumNote}, ` +
     `commit ${commit}.`
   );
 }
 
 /** Describes a membership change or an election that the node is part of. */
-function describeChange(row: NodeRow, hint: Hint): readonly string[] {
+function describeChange(row: NodeRow, rewriteCommands: CommandRewriter): readonly string[] {
   switch (row.condition) {
     case "staging":
       return [`${row.id} is catching up to become a voter.`];
     case "leaving":
       return [`${row.id} is leaving the cluster.`];
     case "retired":
-      return [hint(`${row.id} was removed; to delete it: quorate remove-node ${row.id}.`)];
+      return [
+        rewriteCommands(`${row.id} was removed; to delete it: quorate remove-node ${row.id}.`),
+      ];
     case "preCandidate":
     case "candidate":
       return [`${row.id} is requesting votes.`];
@@ -52,7 +54,10 @@ function describeChange(row: NodeRow, hint: Hint): readonly string[] {
   }
 }
 
-/** `texts` wrapped to `columns`, at most `rows` lines. Text without spaces, such as Chinese, wraps too. */
+/**
+ * `texts` wrapped to `columns`, at most `rows` lines. Text without spaces, such as Chinese, wraps
+ * too.
+ */
 export function wrapWords(
   texts: readonly string[],
   size: { readonly columns: number; readonly rows: number },
@@ -76,7 +81,7 @@ export function wrapWords(
 }
 
 function splitWord(word: string, columns: number): string[] {
-  const first = head(word, columns);
-  if (first === word || first === "") return [word];
-  return [first, ...splitWord(word.slice(first.length), columns)];
+  const fittingPrefix = prefixThatFits(word, columns);
+  if (fittingPrefix === word || fittingPrefix === "") return [word];
+  return [fittingPrefix, ...splitWord(word.slice(fittingPrefix.length), columns)];
 }

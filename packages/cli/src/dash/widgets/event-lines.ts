@@ -1,6 +1,6 @@
 import type { EventSeverity } from "@quorate/wire";
 import { CLUSTER_SUBJECT, type FeedLine } from "../../dash-state/event-feed.ts";
-import { fit, printable, timeOfDay, truncate, widthOf } from "../text/format.ts";
+import { padOrTruncate, printable, timeOfDay, truncate, widthOf } from "../text/format.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 /** The newest events that fit in `rows`, oldest first. */
@@ -17,8 +17,8 @@ export function eventLines(
 function eventLine(line: FeedLine, columns: number, paint: Paint): string {
   const time = timeOfDay(line.atMs, "ms");
   const glyph = severityGlyph(line.severity);
-  const times = line.times > 1 ? ` ×${line.times}` : "";
-  const subject = fit(printable(line.subject ?? CLUSTER_SUBJECT), subjectColumns(line));
+  const times = line.occurrenceCount > 1 ? ` ×${line.occurrenceCount}` : "";
+  const subject = padOrTruncate(printable(line.subject ?? CLUSTER_SUBJECT), subjectColumns(line));
   const available = columns - 1 - time.length - 3 - widthOf(subject) - 1;
   const text = truncate(printable(line.text) + times, Math.max(0, available));
   return ` ${paint.tone("dim", time)} ${paint.tone(severityTone(line.severity), glyph)} ${paint.tone("bold", subject)} ${text}`;

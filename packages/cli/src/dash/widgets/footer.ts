@@ -1,6 +1,6 @@
 import { isSlow } from "@quorate/wire";
-import { checkChangesAllowed, checkFaultAllowed, isFaultAction } from "../controls/actions.ts";
-import { fit, printable, tail, truncate, widthOf } from "../text/format.ts";
+import { whyChangesDisabled, whyFaultDisabled, isFaultAction } from "../controls/actions.ts";
+import { padOrTruncate, printable, truncateStart, truncate, widthOf } from "../text/format.ts";
 import { type Binding, KEYMAP, keyLabel } from "../controls/keymap.ts";
 import { checkLoadAllowed } from "../controls/load-key.ts";
 import type { UiState } from "../controls/ui-state.ts";
@@ -24,8 +24,8 @@ export function footerLine(context: KeyContext, columns: number, paint: Paint): 
 
 function paintItem({ text, isOff }: FooterItem, paint: Paint): string {
   if (isOff) return paint.tone("dim", text);
-  const space = text.indexOf(" ");
-  return paint.tone("accent", text.slice(0, space)) + text.slice(space);
+  const keyLabelEnd = text.indexOf(" ");
+  return paint.tone("accent", text.slice(0, keyLabelEnd)) + text.slice(keyLabelEnd);
 }
 
 interface FooterItem {
@@ -38,7 +38,7 @@ interface FooterItem {
  * empty, the binding's key joins the next item, as in "↑↓ scroll".
  */
 function footerItems(context: KeyContext): FooterItem[] {
-  let label = "";
+  let pendingKeyLabels = "";
   const hasSlowNode = context.view.rows.some(({ status }) => status !== null && isSlow(status));
   // While the display is frozen, hide the keys that change the cluster: they are disabled, and the
   // rewind keys need the space.
@@ -46,14 +46,14 @@ function footerItems(context: KeyContext): FooterItem[] {
     .filter(({ changesCluster }) => !changesCluster || context.ui.frozenMoment === null)
     .filter(({ action }) => action !== "timeOut" || hasSlowNode)
     .flatMap((binding) => {
-      label += keyLabel(binding.keys[0] ?? "");
-      if (binding.footer === null || binding.footer === "") {
-        label = binding.footer === null ? "" : label;
+      pendingKeyLabels += keyLabel(binding.keys[0] ?? "");
+      if (binding.footerLabel === null || binding.footerLabel === "") {
+        pendingKeyLabels = binding.footerLabel === null ? "" : pendingKeyLabels;
         return [];
       }
-      const word = toggleLabel(binding, context.ui) ?? actionLabel(binding, context);
-      const text = `${label} ${word}`;
-      label = "";
+      const actionText = toggleLabel(binding, context.ui) ?? actionLabel(binding, context);
+      const text = `${pendingKeyLabels} ${actionText}`;
+      pendingKeyLabels = "";
       const isOff = isDisabled(binding, context);
       return [{ text: isOff ? `(${text})` : text, isOff }];
     });
@@ -70,11 +70,11 @@ function toggleLabel({ action }: Binding, ui: UiState): string | null {
  * reads "resume" for a paused one.
  */
 function actionLabel(
-  { action, footer }: Binding,
+  { action, footerLabel }: Binding,
   { selected, ui, permissions }: KeyContext,
 ): string {
   const state = selected?.local?.state;
-  const defaultLabel = footer ?? "";
+  const defaultLabel = footerLabel ?? "";
   switch (action) {
     case "startOrRestart":
       return state === "stopped" ? "start" : "restart";
@@ -94,13 +94,13 @@ function isDisabled(binding: Binding, context: KeyContext): boolean {
   const { action, changesCluster } = binding;
   if (action === "demoLoad") return checkLoadAllowed(context) !== null;
   if (!isFaultAction(action)) {
-    return changesCluster && checkChangesAllowed(context.permissions) !== null;
+    return changesCluster && whyChangesDisabled(context.permissions) !== null;
   }
   const target =
     action === "killLeader"
       ? (context.view.rows.find((row) => row.condition === "leader") ?? null)
       : context.selected;
-  return checkFaultAllowed(action, target, context.permissions) !== null;
+  return whyFaultDisabled(action, target, context.permissions) !== null;
 }
 
 /** Below this width, not even the prompt fits. */
@@ -112,22 +112,22 @@ export function statusLine(ui: UiState, columns: number, paint: Paint): string {
   if (ui.mode === "write" || ui.mode === "filter") {
     const prompt = ui.mode === "write" ? " write key=value: " : " /";
     const available = columns - prompt.length - 1;
-    return `${paint.tone("bold", prompt)}${tail(printable(ui.draft), available)}█`;
+    return `${paint.tone("bold", prompt)}${truncateStart(printable(ui.typedText), available)}█`;
   }
   if (ui.mode === "confirm" && ui.confirmation !== null) {
-    const keys = "  y/n";
+    const answerHint = "  y/n";
     const fullQuestion = ` ? ${printable(ui.confirmation.question)}`;
     // A prompt is a question followed by its consequence, such as "kill n1 with SIGKILL? leaves 2/3
     // up". On a narrow screen, cut the question to two words so that the consequence stays visible.
     const fittedQuestion =
-      widthOf(fullQuestion + keys) <= columns
+      widthOf(fullQuestion + answerHint) <= columns
         ? fullQuestion
         : fullQuestion.replace(/^( \? \S+ [^\s,?]+)[^?]*\?/u, "$1?");
-    const question = truncate(fittedQuestion, columns - keys.length);
-    return paint.tone("warning", question + keys);
+    const question = truncate(fittedQuestion, columns - answerHint.length);
+    return paint.tone("warning", question + answerHint);
   }
   if (ui.message === null) return "";
-  const text = fit(printable(ui.message.text), columns - 3).trimEnd();
+  const text = padOrTruncate(printable(ui.message.text), columns - 3).trimEnd();
   const glyph = paint.tone(severityTone(ui.message.severity), severityGlyph(ui.message.severity));
   return ` ${glyph} ${text}`;
 }

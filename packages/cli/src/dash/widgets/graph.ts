@@ -47,9 +47,9 @@ export function graphGrid(
   paint: Paint,
 ): readonly string[] {
   const heights = splitEvenly(size.rows, graphRows.length);
-  return graphRows.flatMap((graphs, line) => {
+  return graphRows.flatMap((graphs, gridRow) => {
     const widths = splitEvenly(size.columns, graphs.length);
-    const rows = heights[line] ?? 0;
+    const rows = heights[gridRow] ?? 0;
     return sideBySide(
       ...graphs.map((graph, at) => graphPanel(graph, { columns: widths[at] ?? 0, rows }, paint)),
     );
@@ -60,14 +60,14 @@ export function graphGrid(
 function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
   const footer = timeAxis(graph.spanMs, size.columns - LABEL_COLUMNS - 2, paint);
   return panel({ ...graph, footer }, size, paint, ({ columns, rows }) => {
-    const plot = { columns: Math.max(0, columns - LABEL_COLUMNS - 2), rows };
+    const plotSize = { columns: Math.max(0, columns - LABEL_COLUMNS - 2), rows };
     const highest = maxValue(graph);
-    const top = roundUp(Math.max(graph.minAxisTop, highest));
-    const lines = plotLines(graph, top, plot, paint);
+    const axisTop = roundUpAxisTop(Math.max(graph.minAxisTop, highest));
+    const lines = plotLines(graph, axisTop, plotSize, paint);
     if (highest === 0 && rows > 1) {
-      lines[(rows - 1) >> 1] = paint.tone("dim", centred(graph.emptyText, plot.columns));
+      lines[(rows - 1) >> 1] = paint.tone("dim", centred(graph.emptyText, plotSize.columns));
     }
-    return lines.map((line, row) => axisCell(top, row, rows, paint) + line);
+    return lines.map((line, row) => axisCell(axisTop, row, rows, paint) + line);
   });
 }
 
@@ -80,7 +80,7 @@ export function maxValue({ series }: Graph): number {
  * Rounds up to 1, 2, 4, 6 or 8 times a power of ten, so that the midpoint of the axis is a round
  * number too.
  */
-function roundUp(value: number): number {
+function roundUpAxisTop(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(value));
   return unit * ([1, 2, 4, 6, 8].find((step) => step * unit >= value) ?? 10);
 }
@@ -89,10 +89,10 @@ function roundUp(value: number): number {
  * One row of the y axis. The top and bottom are labelled, and the middle only if a row lies exactly
  * there.
  */
-function axisCell(top: number, row: number, rows: number, paint: Paint): string {
+function axisCell(axisTop: number, row: number, rows: number, paint: Paint): string {
   const isLabelled = row === 0 || row === rows - 1 || (rows >= 5 && 2 * row === rows - 1);
   if (!isLabelled) return " ".repeat(LABEL_COLUMNS) + paint.tone("frame", "│");
-  const value = row === 0 ? top : top * (1 - row / (rows - 1));
+  const value = row === 0 ? axisTop : axisTop * (1 - row / (rows - 1));
   const label = compactCount(value, 3).replace(".0", "").padStart(LABEL_COLUMNS);
   return paint.tone("dim", label) + paint.tone("frame", "┤");
 }
@@ -111,18 +111,18 @@ function timeAxis(spanMs: number, columns: number, paint: Paint): string {
 }
 
 function centred(text: string, columns: number): string {
-  const kept = truncate(text, columns);
-  return " ".repeat((columns - widthOf(kept)) >> 1) + kept;
+  const truncated = truncate(text, columns);
+  return " ".repeat((columns - widthOf(truncated)) >> 1) + truncated;
 }
 
-function plotLines(graph: Graph, top: number, { columns, rows }: Size, paint: Paint): string[] {
+function plotLines(graph: Graph, axisTop: number, { columns, rows }: Size, paint: Paint): string[] {
   const bits = new Uint8Array(columns * rows);
   const tones: (Tone | undefined)[] = [];
   for (const { values, shape, tone } of graph.series) {
     const heights = resample(graph, values, 2 * columns).map((value) =>
       value === null
         ? null
-        : Math.ceil((value / top) * (4 * rows - 1) - (shape === "line" ? 0.5 : 0)),
+        : Math.ceil((value / axisTop) * (4 * rows - 1) - (shape === "line" ? 0.5 : 0)),
     );
     for (const [x, height] of heights.entries()) {
       if (height === null) continue;
@@ -137,14 +137,21 @@ function plotLines(graph: Graph, top: number, { columns, rows }: Size, paint: Pa
   }
   return Array.from({ length: rows }, (_, row) => {
     let line = "";
-    let run = "";
-    let runTone: Tone = "plain";
+    let sameToneText = "";
+    let currentTone: Tone = "plain";
     for (let cell = row * columns; cell < (row + 1) * columns; cell += 1) {
-      const tone: Tone = tones[cell] ?? runTone;
-      if (tone !== runTone) [line, run, runTone] = [line + paint.tone(runTone, run), "", tone];
-      run += bits[cell] === 0 ? " " : String.fromCharCode(BRAILLE_BLANK + (bits[cell] ?? 0));
+      const tone: Tone = tones[cell] ?? currentTone;
+      if (tone !== currentTone) {
+        [line, sameToneText, currentTone] = [
+          line + paint.tone(currentTone, sameToneText),
+          "",
+          tone,
+        ];
+      }
+      sameToneText +=
+        bits[cell] === 0 ? " " : String.fromCharCode(BRAILLE_BLANK + (bits[cell] ?? 0));
     }
-    return line + paint.tone(runTone, run);
+    return line + paint.tone(currentTone, sameToneText);
   });
 }
 
@@ -152,16 +159,17 @@ function plotLines(graph: Graph, top: number, { columns, rows }: Size, paint: Pa
 function resample(
   { timesMs, spanMs }: Graph,
   values: Series["values"],
-  dots: number,
+  dotColumnCount: number,
 ): (number | null)[] {
-  const result = Array.from({ length: dots }, (): number | null => null);
+  const result = Array.from({ length: dotColumnCount }, (): number | null => null);
   const endMs = timesMs.at(-1) ?? 0;
-  const dotOf = (atMs: number): number => Math.round(dots * (1 - (endMs - atMs) / spanMs));
+  const dotColumnOf = (atMs: number): number =>
+    Math.round(dotColumnCount * (1 - (endMs - atMs) / spanMs));
   for (const [at, value] of values.entries()) {
     if (value === null) continue;
     const atMs = timesMs[at] ?? endMs;
-    const end = dotOf(atMs);
-    const start = Math.min(end - 1, dotOf(timesMs[at - 1] ?? atMs));
+    const end = dotColumnOf(atMs);
+    const start = Math.min(end - 1, dotColumnOf(timesMs[at - 1] ?? atMs));
     for (let x = Math.max(0, start); x < end; x += 1) result[x] = Math.max(result[x] ?? 0, value);
   }
   return result;

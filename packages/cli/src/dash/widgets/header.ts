@@ -1,5 +1,5 @@
 import { reportSecurity, type SecurityWarning } from "../../cluster/health/security-report.ts";
-import { compactDuration, timeOfDay, widthOf, fit } from "../text/format.ts";
+import { compactDuration, timeOfDay, widthOf, padOrTruncate } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
@@ -38,7 +38,7 @@ export function headerLine(
     info.frozenAtMs === null ? "● LIVE" : `${frozenLabel(info)} ${info.rewindPosition}`;
   const shortestClock = info.frozenAtMs === null ? "" : shortClock;
   // Use the first variant that fits. Each drops less important parts.
-  const variants: readonly Variant[] = [
+  const layouts: readonly HeaderLayout[] = [
     [[{ text: "quorate", tone: "accent" }, ...nameParts, ...state, ...security], clock],
     [[...nameParts, ...state, ...security], clock],
     [[...nameParts, ...state, ...security], shortClock],
@@ -52,28 +52,32 @@ export function headerLine(
       (_, dropCount) => [state.slice(0, state.length - dropCount), shortestClock] as const,
     ),
   ];
-  return firstThatFits(variants, columns, paint);
+  return firstThatFits(layouts, columns, paint);
 }
 
 function reportedState(view: ClusterView, columns: number): HeaderPart[] {
   const [tone, health] = healthLabel(view);
   return [
     { text: health, tone },
-    ...countParts(view, columns).map((text): HeaderPart => ({
+    ...quorumAndLeaderLabels(view, columns).map((text): HeaderPart => ({
       text,
       tone: text.startsWith("leader ") ? "leader" : "plain",
     })),
   ];
 }
 
-type Variant = readonly [parts: readonly HeaderPart[], right: string];
+type HeaderLayout = readonly [parts: readonly HeaderPart[], right: string];
 
-export function firstThatFits(variants: readonly Variant[], columns: number, paint: Paint): string {
-  for (const [parts, right] of variants) {
+export function firstThatFits(
+  layouts: readonly HeaderLayout[],
+  columns: number,
+  paint: Paint,
+): string {
+  for (const [parts, right] of layouts) {
     const line = joinParts(parts, right, columns, paint);
     if (line !== null) return line;
   }
-  return fit(` ${variants.at(-1)?.[0][0]?.text ?? ""}`, columns);
+  return padOrTruncate(` ${layouts.at(-1)?.[0][0]?.text ?? ""}`, columns);
 }
 
 export interface HeaderPart {
@@ -132,14 +136,14 @@ function healthLabel(view: ClusterView): readonly [Tone, string] {
   }
 }
 
-function countParts(view: ClusterView, columns: number): readonly string[] {
+function quorumAndLeaderLabels(view: ClusterView, columns: number): readonly string[] {
   if (["connecting", "unreachable", "waiting"].includes(view.health)) return [];
   const { report } = view;
   const up = `${report.up}/${report.size} up`;
   if (view.health === "noQuorum") return [up, `${report.quorum} needed`, ...leaderLabels(view)];
   const leader = report.leader === null ? [] : [`leader ${report.leader.id}`];
-  const losses = formatFaultTolerance(Math.max(0, report.lossesSafe), columns >= 100);
-  return [up, losses, ...leader, `term ${report.term ?? 0}`];
+  const faultTolerance = formatFaultTolerance(Math.max(0, report.lossesSafe), columns >= 100);
+  return [up, faultTolerance, ...leader, `term ${report.term ?? 0}`];
 }
 
 function leaderLabels(view: ClusterView): readonly string[] {
@@ -149,16 +153,16 @@ function leaderLabels(view: ClusterView): readonly string[] {
 }
 
 /** How many more nodes may fail, which is the first thing an operator wants to know. */
-function formatFaultTolerance(safeLosses: number, long: boolean): string {
-  if (!long) {
-    return safeLosses === 0 ? "no loss safe" : `${safeLosses} loss${plural(safeLosses)} safe`;
+function formatFaultTolerance(safeLosses: number, isLongForm: boolean): string {
+  if (!isLongForm) {
+    return safeLosses === 0 ? "no loss safe" : `${safeLosses} loss${pluralSuffix(safeLosses)} safe`;
   }
   if (safeLosses === 0) return "tolerates no failure";
   return safeLosses === 1 ? "one more loss is safe" : `${safeLosses} more losses are safe`;
 }
 
-function plural(number: number): string {
-  return number === 1 ? "" : "es";
+function pluralSuffix(count: number): string {
+  return count === 1 ? "" : "es";
 }
 
 function clockLabel(view: ClusterView, info: HeaderInfo): string {

@@ -1,4 +1,11 @@
-import { fit, fitPainted, paintedWidthOf, printable, truncate, widthOf } from "../text/format.ts";
+import {
+  padOrTruncate,
+  fitPainted,
+  paintedWidthOf,
+  printable,
+  truncate,
+  widthOf,
+} from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 
 /** Splits `total` cells into `parts` nearly equal shares, the larger ones first. */
@@ -12,7 +19,7 @@ export function sideBySide(...blocks: readonly (readonly string[])[]): string[] 
 }
 
 /** `count` empty lines; none if `count` is negative. */
-export function blanks(count: number): readonly string[] {
+export function blankLines(count: number): readonly string[] {
   return Array.from({ length: Math.max(0, count) }, () => "");
 }
 
@@ -30,14 +37,14 @@ export function grid(
   const contentWidths = (texts[0] ?? []).map((_, at) =>
     Math.max(...texts.map((cells) => widthOf(cells[at] ?? ""))),
   );
-  const spare = columns - contentWidths.reduce((sum, width) => sum + width + gap, 0);
+  const spareWidth = columns - contentWidths.reduce((sum, width) => sum + width + gap, 0);
   // A column takes more than a third of the width only if the others do not need it.
   const widths = contentWidths.map((width) =>
-    Math.min(width, Math.max(Math.floor(columns / 3), width + spare)),
+    Math.min(width, Math.max(Math.floor(columns / 3), width + spareWidth)),
   );
   return texts.map((cells, row) => {
     const fitted = cells.map((cell, at) =>
-      at === cells.length - 1 ? cell : fit(cell, widths[at] ?? 0),
+      at === cells.length - 1 ? cell : padOrTruncate(cell, widths[at] ?? 0),
     );
     return paint.tone(
       row === 0 ? "dim" : "plain",
@@ -110,14 +117,14 @@ function bottomBorder({ footer = "" }: PanelHeading, columns: number, paint: Pai
 }
 
 function topBorder({ title, caption = "" }: PanelHeading, columns: number, paint: Paint): string {
-  const left = ` ${truncate(title, columns - 4)} `;
-  const available = columns - 2 - widthOf(left);
-  const right = caption !== "" && widthOf(caption) + 3 <= available ? ` ${caption} ` : "";
+  const titleText = ` ${truncate(title, columns - 4)} `;
+  const available = columns - 2 - widthOf(titleText);
+  const captionText = caption !== "" && widthOf(caption) + 3 <= available ? ` ${caption} ` : "";
   return (
     paint.tone("frame", "╭─") +
-    paint.tone("bold", left) +
-    paint.tone("frame", "─".repeat(available - widthOf(right))) +
-    paint.tone("dim", right) +
+    paint.tone("bold", titleText) +
+    paint.tone("frame", "─".repeat(available - widthOf(captionText))) +
+    paint.tone("dim", captionText) +
     paint.tone("frame", "─╮")
   );
 }

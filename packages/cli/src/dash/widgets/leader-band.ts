@@ -1,4 +1,4 @@
-import { fit, compactDuration } from "../text/format.ts";
+import { padOrTruncate, compactDuration } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import type { Paint } from "../text/paint.ts";
 
@@ -11,7 +11,7 @@ const TIME_SPAN_MS = { min: 30_000, max: 600_000 } as const;
  * The leadership timeline, with the present at the right. Even the shortest period without a leader
  * gets a `✗`.
  */
-export function leaderBand(
+export function leaderTimeline(
   { timeline, nowMs }: ClusterView,
   columns: number,
   paint: Paint,
@@ -39,7 +39,10 @@ export function leaderBand(
     usedColumns += width;
   }
   return (
-    paint.tone("dim", TITLE + fit(`-${compactDuration(shownMs)}`, DURATION_LABEL_COLUMNS)) +
+    paint.tone(
+      "dim",
+      TITLE + padOrTruncate(`-${compactDuration(shownMs)}`, DURATION_LABEL_COLUMNS),
+    ) +
     paint.tone(
       "frame",
       usedColumns < available ? `${"─".repeat(available - usedColumns - 1)} ` : "",

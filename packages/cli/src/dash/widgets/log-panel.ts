@@ -1,4 +1,4 @@
-import { compactCount, fit, printable, widthOf } from "../text/format.ts";
+import { compactCount, padOrTruncate, printable, widthOf } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { latestColumns } from "../log-grid/columns.ts";
 import { gridLines } from "../log-grid/grid.ts";
@@ -36,56 +36,56 @@ const MIN_WIDTH_FOR_INDEX_FIELDS = 78;
  */
 export function logPanel(
   view: ClusterView,
-  shown: LogRows,
+  logRows: LogRows,
   columns: number,
   paint: Paint,
 ): readonly string[] {
-  const { rows, selectedId } = shown;
-  const nameColumns = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
+  const { rows, selectedId } = logRows;
+  const nameWidth = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
   const indexFields = columns >= MIN_WIDTH_FOR_INDEX_FIELDS ? Object.entries(INDEX_FIELDS) : [];
-  const gridColumns = columns - nameColumns - 6 - indexFields.length * INDEX_FIELD_WIDTH;
-  const grid = statusGrid(view, shown, gridColumns, paint);
+  const gridWidth = columns - nameWidth - 6 - indexFields.length * INDEX_FIELD_WIDTH;
+  const grid = logGridFromStatuses(view, logRows, gridWidth, paint);
   const headings = indexFields.map(([title]) => title.padStart(INDEX_FIELD_WIDTH)).join("");
-  const nodeLines = rows.map((row, at) => {
+  const nodeLines = rows.map((row, rowIndex) => {
     const { status, isStale } = row;
     const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
-    const name = `${marker}${paint.tone(isStale ? "dim" : "plain", fit(row.id, nameColumns))} `;
+    const name = `${marker}${paint.tone(isStale ? "dim" : "plain", padOrTruncate(row.id, nameWidth))} `;
     if (status === null || (row.condition === "lost" && row.note !== null)) {
       const why = printable(row.note ?? "no status received");
-      return name + paint.tone("dim", fit(why, columns - nameColumns - 6));
+      return name + paint.tone("dim", padOrTruncate(why, columns - nameWidth - 6));
     }
     const cells = indexFields.map(([, getIndex]) => formatIndex(getIndex(row))).join("");
-    const gridLine = grid.lines[at + 1] ?? "";
+    const gridLine = grid.lines[rowIndex + 1] ?? "";
     return name + gridLine + paint.tone(isStale ? "dim" : "plain", cells);
   });
   const lines = [
-    paint.tone("dim", "index".padEnd(nameColumns + 3)) +
+    paint.tone("dim", "index".padEnd(nameWidth + 3)) +
       (grid.lines[0] ?? "") +
       paint.tone("dim", headings),
     ...nodeLines,
   ];
-  const heading = {
+  const panelLabels = {
     title: "Replicated log",
     caption: grid.caption,
     footer: legendFooter(grid.legendSymbols, columns, paint),
   };
-  return panel(heading, { columns, rows: lines.length + 2 }, paint, () => lines);
+  return panel(panelLabels, { columns, rows: lines.length + 2 }, paint, () => lines);
 }
 
 /**
  * Draws the nodes' logs as a grid of boxes, using the log summary in each node's status. Also
  * returns a caption that says what one box stands for.
  */
-export function statusGrid(
-  { scale }: ClusterView,
+export function logGridFromStatuses(
+  { logScale }: ClusterView,
   { rows, showsCommands = false }: Omit<LogRows, "selectedId">,
   width: number,
   paint: Paint,
 ): ReturnType<typeof gridLines> & { readonly caption: string } {
-  const logs = logsFromStatuses(rows, scale);
-  const step = entriesPerCell(scale, width);
+  const logs = logsFromStatuses(rows, logScale);
+  const step = entriesPerCell(logScale, width);
   const detail = showsCommands ? "commands" : "terms";
-  const columns = latestColumns(logs, { lastIndex: scale.lastIndex, step, detail }, width);
+  const columns = latestColumns(logs, { lastIndex: logScale.lastIndex, step, detail }, width);
   const caption = step === 1 ? "a box shows an entry's term" : `a box is ${step} entries`;
   return { ...gridLines(logs, columns, width, paint), caption };
 }

@@ -1,21 +1,21 @@
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
 import {
-  bytes,
+  compactBytes,
   compactCount,
-  fit,
-  milliseconds,
+  padOrTruncate,
+  compactLatency,
   printable,
   compactDuration,
   widthOf,
 } from "../text/format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
-import { statusGrid } from "./log-panel.ts";
+import { logGridFromStatuses } from "./log-panel.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 interface Column {
   readonly title: string;
   /** The width, in terminal cells. */
-  readonly columns: number;
+  readonly width: number;
   readonly align: "left" | "right";
   /** The cell's text, without padding or colour, which `nodeTable` adds. */
   readonly text: (row: NodeRow) => string;
@@ -54,20 +54,20 @@ export function nodeTable(
   { rows, selectedId }: TableRows,
   layout: { readonly columns: number; readonly hasLog: boolean },
   paint: Paint,
-): ReturnType<typeof statusGrid> {
+): ReturnType<typeof logGridFromStatuses> {
   const { hasLog } = layout;
-  const reserved = hasLog ? Math.max(LOG_MIN_WIDTH, Math.floor(layout.columns / 5)) : 0;
-  const table = columnsThatFit(tableColumns(view.rows), layout.columns - reserved);
-  const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(table) - 1) : 0;
-  const titles = table.map(({ title, columns, align }) => fit(title, columns, align));
+  const reservedLogWidth = hasLog ? Math.max(LOG_MIN_WIDTH, Math.floor(layout.columns / 5)) : 0;
+  const shownColumns = columnsThatFit(tableColumns(view.rows), layout.columns - reservedLogWidth);
+  const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(shownColumns) - 1) : 0;
+  const titles = shownColumns.map(({ title, width, align }) => padOrTruncate(title, width, align));
   const logTitle = hasLog ? "LOG" : "";
-  const grid = statusGrid(view, { rows }, logWidth, paint);
+  const grid = logGridFromStatuses(view, { rows }, logWidth, paint);
   const lines = [
-    paint.tone("dim", fit(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
+    paint.tone("dim", padOrTruncate(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
     ...rows.map((row, at) => {
       const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
-      const cells = table.map(({ text, tone = rowTone, columns, align }) =>
-        paint.tone(tone(row), fit(text(row), columns, align)),
+      const cells = shownColumns.map(({ text, tone = rowTone, width, align }) =>
+        paint.tone(tone(row), padOrTruncate(text(row), width, align)),
       );
       return `${marker}${cells.join(" ")} ${logCell(grid.lines[at + 1] ?? "", row, logWidth, paint)}`;
     }),
@@ -84,13 +84,13 @@ function columnsThatFit(allColumns: readonly Column[], maxWidth: number): readon
 }
 
 function tableWidth(table: readonly Column[]): number {
-  return table.reduce((sum, { columns }) => sum + columns + 1, 2);
+  return table.reduce((sum, { width }) => sum + width + 1, 2);
 }
 
 function logCell(log: string, row: NodeRow, columns: number, paint: Paint): string {
   if (columns === 0) return "";
   if (row.status === null || row.condition === "lost") {
-    return paint.tone("dim", fit(printable(row.note ?? ""), columns));
+    return paint.tone("dim", padOrTruncate(printable(row.note ?? ""), columns));
   }
   return log;
 }
@@ -102,36 +102,38 @@ function tableColumns(rows: readonly NodeRow[]): readonly Column[] {
     autoWidthColumn("NODE", 4, 12, (row) => row.id),
     autoWidthColumn("ADDRESS", 14, 21, (row) => printable(row.address)),
     {
-      ...autoWidthColumn("ROLE", 12, 19, (row) => formatCondition(row, false)),
+      ...autoWidthColumn("ROLE", 12, 19, (row) => formatNodeCondition(row, false)),
       tone: conditionTone,
     },
-    numeric("TERM", 5, (status) => status.currentTerm, false),
+    numericColumn("TERM", 5, (status) => status.currentTerm, false),
     column("VOTE", 5, (row) => markIfStale(row, row.status?.votedFor ?? "-")),
-    numeric("COMMIT", 7, (status) => status.commitIndex),
-    numeric("APPLIED", 7, (status) => status.lastApplied),
-    numeric("LAST", 7, (status) => status.lastLogIndex),
+    numericColumn("COMMIT", 7, (status) => status.commitIndex),
+    numericColumn("APPLIED", 7, (status) => status.lastApplied),
+    numericColumn("LAST", 7, (status) => status.lastLogIndex),
     rightColumn("LAG", 4, (row) => (row.lag === null ? "-" : compactCount(row.lag, 4))),
     rightColumn("RTT", 6, (row) =>
-      row.roundTripMs === null ? "-" : `${milliseconds(row.roundTripMs)}ms`,
+      row.roundTripMs === null ? "-" : `${compactLatency(row.roundTripMs)}ms`,
     ),
-    { ...column("TIMER", TIMER_WIDTH, (row) => textIfFresh(row, timer)), tone: timerTone },
+    { ...column("TIMER", TIMER_WIDTH, (row) => textIfFresh(row, formatTimer)), tone: timerTone },
     rightColumn("UP", 4, (row) => textIfFresh(row, (status) => compactDuration(status.uptimeMs))),
     rightColumn("CONN", 4, (row) =>
       textIfFresh(row, (status) => compactCount(status.clientConnections, 4)),
     ),
-    rightColumn("RSS", 5, (row) => textIfFresh(row, (status) => bytes(status.residentBytes))),
+    rightColumn("RSS", 5, (row) =>
+      textIfFresh(row, (status) => compactBytes(status.residentBytes)),
+    ),
   ];
 }
 
-function column(title: string, columns: number, text: (row: NodeRow) => string): Column {
-  return { title, columns, align: "left", text };
+function column(title: string, width: number, text: (row: NodeRow) => string): Column {
+  return { title, width, align: "left", text };
 }
 
-function rightColumn(title: string, columns: number, text: (row: NodeRow) => string): Column {
-  return { title, columns, align: "right", text };
+function rightColumn(title: string, width: number, text: (row: NodeRow) => string): Column {
+  return { title, width, align: "right", text };
 }
 
-function numeric(
+function numericColumn(
   title: string,
   columns: number,
   value: (status: NodeStatus) => number,
@@ -160,7 +162,7 @@ function clampedWidth(texts: readonly string[], min: number, max: number): numbe
 const TIMER_WIDTH = 6;
 
 /** What is left of the election timeout, or the leader's heartbeat interval. */
-function timer(status: NodeStatus): string {
+function formatTimer(status: NodeStatus): string {
   const { electionTimerLeft, heartbeatIntervalMs } = status;
   if (electionTimerLeft !== null) {
     // Show the election timer only for voters, because other nodes never start an election.
@@ -179,7 +181,7 @@ function timerTone({ status, isStale }: NodeRow): Tone {
   return !isStale && (status?.electionTimerLeft ?? 1) < 0.3 ? "warning" : "dim";
 }
 
-const GLYPHS: Readonly<Record<NodeCondition, string>> = {
+const CONDITION_GLYPHS: Readonly<Record<NodeCondition, string>> = {
   leader: "★",
   staleLeader: "☆",
   follower: "●",
@@ -199,7 +201,7 @@ const GLYPHS: Readonly<Record<NodeCondition, string>> = {
   connecting: "…",
 };
 
-const LABELS: Readonly<Record<NodeCondition, string>> = {
+const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
   leader: "LEADER",
   staleLeader: "deposed",
   follower: "follower",
@@ -220,20 +222,25 @@ const LABELS: Readonly<Record<NodeCondition, string>> = {
 };
 
 /** A node's condition as a glyph and a word: "★ LEADER", "✗ down 12s", "◐ cand 2/3". */
-export function formatCondition(row: NodeRow, long: boolean): string {
-  const glyph = GLYPHS[row.condition];
+export function formatNodeCondition(row: NodeRow, usesLongLabel: boolean): string {
+  const glyph = CONDITION_GLYPHS[row.condition];
   if (row.votes !== null) {
-    const word = long && row.condition === "candidate" ? "candidate" : LABELS[row.condition];
+    const word =
+      usesLongLabel && row.condition === "candidate"
+        ? "candidate"
+        : CONDITION_LABELS[row.condition];
     return `${glyph} ${word} ${row.votes.granted}/${row.votes.needed}`;
   }
   if (row.condition === "follower" && ownMember(row.status)?.incoming === true) return "+ joining";
   const starting = row.local?.starting;
   if (row.condition === "starting" && starting !== undefined) {
-    return `${glyph} ${LABELS.starting} ${starting.percent} %`;
+    return `${glyph} ${CONDITION_LABELS.starting} ${starting.percent} %`;
   }
-  const time =
-    row.forMs === null || row.condition === "connecting" ? "" : ` ${compactDuration(row.forMs)}`;
-  return `${glyph} ${LABELS[row.condition]}${time}`;
+  const durationSuffix =
+    row.unavailableForMs === null || row.condition === "connecting"
+      ? ""
+      : ` ${compactDuration(row.unavailableForMs)}`;
+  return `${glyph} ${CONDITION_LABELS[row.condition]}${durationSuffix}`;
 }
 
 function conditionTone(row: NodeRow): Tone {

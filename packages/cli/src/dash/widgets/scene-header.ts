@@ -16,7 +16,7 @@ export function clusterStateParts(scene: Scene): HeaderPart[] {
   const [leader, ...otherLeaders] = leadersIn(scene);
   const term = leader?.term ?? Math.max(0, ...members.map((node) => node.term ?? 0));
   return [
-    health(scene),
+    healthPart(scene),
     { text: `${members.filter(isAvailable).length}/${members.length} up`, tone: "plain" },
     ...(leader === undefined ? [] : [leaderPart(leader, "")]),
     { text: `term ${term}`, tone: "plain" },
@@ -79,18 +79,22 @@ function problemsIn(scene: Scene): string[] {
   return fault === null ? nodeProblems : [fault, ...nodeProblems];
 }
 
-function health(scene: Scene): HeaderPart {
-  const { nodes, sides } = scene;
-  const { length } = leadersIn(scene);
-  if (length > 1) return { text: `△ ${length === 2 ? "TWO" : length} LEADERS`, tone: "warning" };
+function healthPart(scene: Scene): HeaderPart {
+  const { nodes, partitionSides } = scene;
+  const { length: leaderCount } = leadersIn(scene);
+  if (leaderCount > 1) {
+    return { text: `△ ${leaderCount === 2 ? "TWO" : leaderCount} LEADERS`, tone: "warning" };
+  }
   if (nodes.every(({ role }) => role === "unknown")) return { text: "… CONNECTING", tone: "dim" };
-  const up = new Set(nodes.filter(isAvailable).map(({ id }) => id));
+  const availableIds = new Set(nodes.filter(isAvailable).map(({ id }) => id));
   const hasQuorum =
-    sides.length > 0
-      ? sides.some((side) => side.hasQuorum)
-      : votingGroups(scene).every((ids) => 2 * ids.filter((id) => up.has(id)).length > ids.length);
+    partitionSides.length > 0
+      ? partitionSides.some((side) => side.hasQuorum)
+      : votingGroups(scene).every(
+          (ids) => 2 * ids.filter((id) => availableIds.has(id)).length > ids.length,
+        );
   if (!hasQuorum) return { text: "✗ NO QUORUM", tone: "bad" };
-  if (length === 0) return { text: "△ NO LEADER", tone: "warning" };
+  if (leaderCount === 0) return { text: "△ NO LEADER", tone: "warning" };
   if (problemsIn(scene).length > 0) return { text: "△ DEGRADED", tone: "warning" };
   return { text: "HEALTHY", tone: "good" };
 }

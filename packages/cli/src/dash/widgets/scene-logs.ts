@@ -1,6 +1,12 @@
 import { Canvas, cellsOf } from "../diagram/canvas.ts";
 import { assignLanes, drawLane } from "../diagram/lanes.ts";
-import { shortenName, noteVariants, roleSpans, termStyle, timerBar } from "../diagram/node-box.ts";
+import {
+  shortenName,
+  noteVariants,
+  roleSpans,
+  termStyle,
+  slowModeTimerBar,
+} from "../diagram/node-box.ts";
 import { leadersIn, networkFault } from "../diagram/scene-facts.ts";
 import type { Scene } from "../diagram/scene.ts";
 import { type Span, widthOfSpans, writeSpans } from "../diagram/spans.ts";
@@ -36,10 +42,10 @@ const SHORT_LOG_MAX_ENTRIES = 6;
  * The width of the message lanes: the fraction of the panel reserved for them, and their maximum in
  * characters.
  */
-const LANE = { share: 0.25, maxWidth: 46 } as const;
+const MESSAGE_LANE_SIZE = { share: 0.25, maxWidth: 46 } as const;
 
 /** As the logs grow, the message lanes shift right in steps of this width, so that they rarely move. */
-const GROWTH_STEP = 12;
+const LANE_SHIFT_COLUMNS = 12;
 
 /** The panel's height: the frame, the grid, and a line for the count of votes or replicas. */
 export function sceneLogsHeight({ nodes }: Scene, linesPerLog: LinesPerLog): number {
@@ -57,27 +63,33 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
     hasMessageLanes &&
     layout.columns < FULL_ROLES_MIN_COLUMNS &&
     scene.nodes.some(({ lastIndex }) => (lastIndex ?? 0) > SHORT_LOG_MAX_ENTRIES);
-  const left = drawNames(canvas, scene, layout, abbreviatesRoles);
-  const width =
+  const gridLeft = drawNodeLabels(canvas, scene, layout, abbreviatesRoles);
+  const maxGridWidth =
     canvas.width -
-    left -
+    gridLeft -
     (abbreviatesRoles ? 0 : 1) -
-    (hasMessageLanes ? Math.floor(canvas.width * LANE.share) : 0);
+    (hasMessageLanes ? Math.floor(canvas.width * MESSAGE_LANE_SIZE.share) : 0);
   const logs = logsFromScene(scene);
-  const columns = mostRelevantColumns(logs, width);
-  const legendSymbols = drawGrid(canvas, left, { logs, columns, linesPerLog });
+  const gridColumns = mostRelevantColumns(logs, maxGridWidth);
+  const legendSymbols = drawGrid(canvas, gridLeft, { logs, columns: gridColumns, linesPerLog });
   if (hasMessageLanes) {
-    const roundedGridWidth = Math.ceil(gridWidth(columns) / GROWTH_STEP) * GROWTH_STEP;
-    drawLanes(canvas, scene, left + Math.min(width, Math.max(roundedGridWidth, 2 * GROWTH_STEP)), {
-      pitch: linesPerLog,
-      hasTimers: linesPerLog === 1 || abbreviatesRoles,
-    });
+    const roundedGridWidth =
+      Math.ceil(gridWidth(gridColumns) / LANE_SHIFT_COLUMNS) * LANE_SHIFT_COLUMNS;
+    drawLanes(
+      canvas,
+      scene,
+      gridLeft + Math.min(maxGridWidth, Math.max(roundedGridWidth, 2 * LANE_SHIFT_COLUMNS)),
+      {
+        linesPerLog: linesPerLog,
+        hasTimers: linesPerLog === 1 || abbreviatesRoles,
+      },
+    );
   }
   if (hasTimer(scene)) legendSymbols.add("timer");
   const spareRows = Math.max(0, layout.rows - sceneLogsHeight(scene, linesPerLog));
-  const counts = firstFitting(tallyLineVariants(scene), canvas.width - 3);
+  const tallySpans = firstFitting(tallyLineVariants(scene), canvas.width - 3);
   const y = gridHeight(logs.length, linesPerLog) + (spareRows > 2 ? 1 : 0);
-  writeSpans(canvas, { x: 2, y }, counts, canvas.width - 3);
+  writeSpans(canvas, { x: 2, y }, tallySpans, canvas.width - 3);
   const legend = legendLines(
     legendSymbols,
     { columns: canvas.width - 3, rows: Math.min(3, spareRows + 1) },
@@ -102,12 +114,12 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
  * or else the legend of the timer bars.
  */
 export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
-  const counts = firstFitting(tallyLineVariants(scene), columns - 2);
-  if (counts.length === 0 && hasTimer(scene)) {
+  const tallySpans = firstFitting(tallyLineVariants(scene), columns - 2);
+  if (tallySpans.length === 0 && hasTimer(scene)) {
     return [legendFooter(new Set(["timer"]), columns, paint)];
   }
   const canvas = new Canvas(columns, 1);
-  writeSpans(canvas, { x: 1, y: 0 }, counts, columns - 2);
+  writeSpans(canvas, { x: 1, y: 0 }, tallySpans, columns - 2);
   return canvas.lines(paint);
 }
 
@@ -120,7 +132,7 @@ function firstFitting(variants: readonly Span[][], width: number): Span[] {
 }
 
 /** Draws the labels to the left of the grid, and returns the column at which the grid starts. */
-function drawNames(
+function drawNodeLabels(
   canvas: Canvas,
   { nodes }: Scene,
   { linesPerLog, hasMessageLanes }: LogsLayout,
@@ -130,14 +142,14 @@ function drawNames(
     NAME_MAX_WIDTH,
     Math.max(2, ...nodes.map(({ id }) => cellsOf(id).length)),
   );
-  const prefix = canvas.width >= 100 ? "term " : "T";
-  const terms = nodes.map(({ term }) => (term === null ? "" : prefix + term));
+  const termPrefix = canvas.width >= 100 ? "term " : "T";
+  const terms = nodes.map(({ term }) => (term === null ? "" : termPrefix + term));
   const roleX = nameWidth + (abbreviatesRoles ? 3 : 4);
   const termX = roleX + (abbreviatesRoles ? 1 : ROLE_WIDTH + 1);
-  const left = hasMessageLanes
+  const gridLeft = hasMessageLanes
     ? termX + Math.max(0, ...terms.map(({ length }) => length)) + 1
     : roleX + 1;
-  canvas.write({ x: left - 6, y: 0 }, "index", "dim");
+  canvas.write({ x: gridLeft - 6, y: 0 }, "index", "dim");
   for (const [row, node] of nodes.entries()) {
     const y = lineOfLog(row, linesPerLog);
     canvas.write(
@@ -145,8 +157,8 @@ function drawNames(
       shortenName(node, nameWidth),
       node.role === "leader" ? "leader" : "bold",
     );
-    if (node.lastIndex === null) canvas.write({ x: left + 3, y }, "log unknown", "dim");
-    if (node.lastIndex === 0) canvas.write({ x: left + 3, y }, "empty", "dim");
+    if (node.lastIndex === null) canvas.write({ x: gridLeft + 3, y }, "log unknown", "dim");
+    if (node.lastIndex === 0) canvas.write({ x: gridLeft + 3, y }, "empty", "dim");
     if (!hasMessageLanes) continue;
     if (node.isFocused) canvas.write({ x: 0, y }, "▸", "accent");
     const role = roleSpans(node, ROLE_WIDTH, false).map(([text, style]): Span => [
@@ -156,9 +168,9 @@ function drawNames(
     writeSpans(canvas, { x: roleX, y }, role, ROLE_WIDTH);
     canvas.write({ x: termX, y }, terms[row] ?? "", termStyle(node));
     if (linesPerLog === 1 || abbreviatesRoles) continue;
-    writeSpans(canvas, { x: 2, y: y + 1 }, timerBar(node, left - 2), left - 2);
+    writeSpans(canvas, { x: 2, y: y + 1 }, slowModeTimerBar(node, gridLeft - 2), gridLeft - 2);
   }
-  return left;
+  return gridLeft;
 }
 
 /**
@@ -169,9 +181,9 @@ function drawLanes(
   canvas: Canvas,
   scene: Scene,
   x: number,
-  { pitch: linesPerLog, hasTimers }: { readonly pitch: LinesPerLog; readonly hasTimers: boolean },
+  { linesPerLog, hasTimers }: { readonly linesPerLog: LinesPerLog; readonly hasTimers: boolean },
 ): void {
-  const width = Math.min(LANE.maxWidth, canvas.width - x - 1);
+  const width = Math.min(MESSAGE_LANE_SIZE.maxWidth, canvas.width - x - 1);
   const lanes = assignLanes(scene.messages, Math.min(2, linesPerLog));
   canvas.write({ x, y: 0 }, "messages".padEnd(width - 7) + (width > 15 ? "from/to" : ""), "dim");
   for (const [row, node] of scene.nodes.entries()) {
@@ -182,7 +194,7 @@ function drawLanes(
     }
     if (nodeLanes.length > 0) continue;
     const timer = hasTimers
-      ? timerBar(node, Math.max(Math.min(TIMER_WIDTH, width - 1), width - 12))
+      ? slowModeTimerBar(node, Math.max(Math.min(TIMER_WIDTH, width - 1), width - 12))
       : [];
     const termHasLeader = leadersIn(scene).some(({ term }) => term === node.term);
     const remarks = noteVariants(termHasLeader ? { ...node, votedFor: null } : node);

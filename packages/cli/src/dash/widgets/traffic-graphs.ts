@@ -1,4 +1,4 @@
-import { compactCount, milliseconds } from "../text/format.ts";
+import { compactCount, compactLatency } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import { TRAFFIC_SPAN_MS, type TrafficSample } from "../../dash-state/traffic.ts";
 import type { Graph, Series } from "./graph.ts";
@@ -86,19 +86,19 @@ export function syncGraph(traffic: Traffic): Graph {
 
 /** The round trips from the leader to its slowest and its fastest follower. */
 export function roundTripGraph(traffic: Traffic): Graph {
-  const extreme =
+  const roundTripGetter =
     (pick: (...values: number[]) => number): SampleGetter =>
     ({ roundTripsMs }) => {
-      const trips = [...roundTripsMs.values()].filter((ms) => ms !== null);
-      return trips.length === 0 ? null : pick(...trips);
+      const measuredMs = [...roundTripsMs.values()].filter((ms) => ms !== null);
+      return measuredMs.length === 0 ? null : pick(...measuredMs);
     };
   const last = traffic.samples.at(-1);
   const latestValueText = (getValue: SampleGetter): string =>
-    milliseconds(last === undefined ? null : getValue(last));
+    compactLatency(last === undefined ? null : getValue(last));
   return {
-    ...lineGraph(traffic, extreme(Math.max), extreme(Math.min)),
+    ...lineGraph(traffic, roundTripGetter(Math.max), roundTripGetter(Math.min)),
     title: "Round trip, ms",
-    caption: `fastest ${latestValueText(extreme(Math.min))}  slowest ${latestValueText(extreme(Math.max))}`,
+    caption: `fastest ${latestValueText(roundTripGetter(Math.min))}  slowest ${latestValueText(roundTripGetter(Math.max))}`,
     emptyText: emptyText(traffic, "no round trips"),
   };
 }
@@ -138,11 +138,13 @@ function plot(
 
 /**
  * The text of an empty graph. That is "no samples yet" until a rate can be computed, which takes
- * two samples, and `text` afterwards. Showing a text such as "no writes" earlier would wrongly
+ * two samples, and `idleText` afterwards. Showing a text such as "no writes" earlier would wrongly
  * suggest an idle cluster.
  */
-function emptyText({ samples }: Traffic, text: string): string {
-  return samples.some(({ readsPerSecond }) => readsPerSecond !== null) ? text : "no samples yet";
+function emptyText({ samples }: Traffic, idleText: string): string {
+  return samples.some(({ readsPerSecond }) => readsPerSecond !== null)
+    ? idleText
+    : "no samples yet";
 }
 
 function rateText(rate: number | null): string {
@@ -150,5 +152,5 @@ function rateText(rate: number | null): string {
 }
 
 function percentilesText(p50: number | null, p99: number | null): string {
-  return `p50 ${milliseconds(p50)}  p99 ${milliseconds(p99)}`;
+  return `p50 ${compactLatency(p50)}  p99 ${compactLatency(p99)}`;
 }

@@ -32,8 +32,8 @@ export class FilmEditor implements Film {
   #title: string;
   /** Null while the story prepares something that the viewer need not watch. */
   #caption: Caption | null = null;
-  #options: CaptionOptions = {};
-  #needsLogs = false;
+  #captionOptions: CaptionOptions = {};
+  #isLogsPanelShown = false;
 
   constructor(name: string, title: string) {
     this.name = name;
@@ -49,29 +49,29 @@ export class FilmEditor implements Film {
   /** Leaves out everything up to the next caption. */
   skipToNextCaption(): void {
     this.#caption = null;
-    this.#options = {};
+    this.#captionOptions = {};
   }
 
   /**
    * Shows a caption over a still picture, so that the viewer has time to read it. A long caption is
    * split into pages, with one step each. The last page stays on screen during the following steps.
    */
-  caption(text: string, options: CaptionOptions = {}): void {
+  showCaption(text: string, options: CaptionOptions = {}): void {
     this.#title = options.title ?? this.#title;
-    this.#options = options;
+    this.#captionOptions = options;
     for (const page of paginate(text)) this.#addCaptioned(this.recording.stillClip(), page);
   }
 
   /** Ends the film with the reason why its story could not go on. */
   fail(reason: string): void {
-    this.caption(reason, { title: `${this.name} has failed` });
+    this.showCaption(reason, { title: `${this.name} has failed` });
     this.isComplete = true;
   }
 
   /** Adds steps for the events that the recording has read since the last call. */
   addPendingClips(): void {
-    for (const clip of this.recording.takeClips(this.#options)) {
-      const { captionAfterElection } = this.#options;
+    for (const clip of this.recording.takeClips(this.#captionOptions)) {
+      const { captionAfterElection } = this.#captionOptions;
       if (
         captionAfterElection !== undefined &&
         clip.events.some((event) => isTransition(event, "won"))
@@ -96,8 +96,9 @@ export class FilmEditor implements Film {
     const frame = frameAt(1);
     // Once the logs panel is shown, keep it for as long as there is a leader, because later
     // captions may refer to the logs.
-    const needsLogs = frame.needsLogs || (this.#needsLogs && leadersIn(frame.scene).length > 0);
-    this.#needsLogs = needsLogs;
+    const needsLogs =
+      frame.needsLogs || (this.#isLogsPanelShown && leadersIn(frame.scene).length > 0);
+    this.#isLogsPanelShown = needsLogs;
     this.steps.push({
       caption: this.#caption,
       sentence: `${newText} ${frame.sentence}`.trim(),

@@ -7,7 +7,7 @@ import type { AppendEntriesReply } from "@quorate/wire";
 import { isIdleHeartbeat } from "../../dash/live/activity.ts";
 import type { OrderedEvent } from "../../playback/causal-order.ts";
 import {
-  type Append,
+  type AppendEntriesSummary,
   messageEndpoints,
   type MessageFact,
   isMessageEvent,
@@ -49,15 +49,15 @@ export function selectNotable(
   seen: Set<string>,
 ): OrderedEvent[] {
   const kept = new Set<OrderedEvent | null | undefined>();
-  const isFirst = (key: string): boolean => !seen.has(key) && seen.add(key).has(key);
+  const addIfUnseen = (key: string): boolean => !seen.has(key) && seen.add(key).has(key);
   const hasRead = orderedEvents.some(({ event }) => event.fact.kind === "read");
   const lastLogChangeByNode = new Map(
     orderedEvents.flatMap(({ event }, at) => (changesLog(event) ? [[event.nodeId, at]] : [])),
   );
-  for (const [at, one] of orderedEvents.entries()) {
-    const { event, partner } = one;
+  for (const [at, orderedEvent] of orderedEvents.entries()) {
+    const { event, partner } = orderedEvent;
     if (!isMessageEvent(event)) {
-      if (!isPreVote(event)) kept.add(one);
+      if (!isPreVote(event)) kept.add(orderedEvent);
       continue;
     }
     if (event.fact.kind === "receive" && partner !== null) continue;
@@ -71,16 +71,16 @@ export function selectNotable(
       senderLogChangesLater: at < (lastLogChangeByNode.get(from) ?? 0),
     });
     const isNew = keys
-      .map((what) => isFirst([from, to, event.fact.message.term, arrives, what].join()))
+      .map((dedupKey) => addIfUnseen([from, to, event.fact.message.term, arrives, dedupKey].join()))
       .includes(true);
-    if (!isNew && !changesNode(receiveEvent)) continue;
+    if (!isNew && !changesReceiverState(receiveEvent)) continue;
     const cause = orderedEvents
       .slice(0, at)
       .findLast(
         (earlier) =>
           isAnsweredWithoutAppend(earlier.event, event) || startsPreVote(earlier.event, event),
       );
-    kept.add(one).add(partner).add(cause).add(cause?.partner);
+    kept.add(orderedEvent).add(partner).add(cause).add(cause?.partner);
   }
   return orderedEvents.filter((one) => kept.has(one));
 }
@@ -102,9 +102,9 @@ export function isRejectionOrNewTerm({ event }: OrderedEvent): boolean {
  * diagram shows only the latest message on each link. So once entries or a snapshot chunk were sent
  * on a link, later heartbeats and snapshot chunks on that link are dropped.
  */
-export function dropOverlapping(wave: readonly OrderedEvent[]): OrderedEvent[] {
+export function dropOverlapping(stepEvents: readonly OrderedEvent[]): OrderedEvent[] {
   const busyLinks = new Set<string>();
-  return wave.filter(({ event: { nodeId, fact } }) => {
+  return stepEvents.filter(({ event: { nodeId, fact } }) => {
     if (fact.kind !== "send") return true;
     const { message, peer } = fact;
     if (message.type !== "AppendEntries" && message.type !== "InstallSnapshot") return true;
@@ -131,7 +131,10 @@ function dedupKeys(context: MessageContext): string[] {
  * loss is shown. A delivered message needs none: it is kept if it changes the receiver's state, or
  * if its reply is kept.
  */
-function appendDedupKeys(message: Append, { event, arrives, hasRead }: MessageContext): string[] {
+function appendDedupKeys(
+  message: AppendEntriesSummary,
+  { event, arrives, hasRead }: MessageContext,
+): string[] {
   if (arrives || isIdleHeartbeat(event)) return [];
   if (message.lastIndex > message.prevLogIndex) return [`entry ${message.lastIndex}`];
   return [hasRead ? `round ${message.round}` : `commit ${message.leaderCommit}`];
@@ -180,7 +183,7 @@ function changesLog({ before, after, detail, detailBefore }: TraceEvent): boolea
   );
 }
 
-function changesNode(receiveEvent: TraceEvent | undefined): boolean {
+function changesReceiverState(receiveEvent: TraceEvent | undefined): boolean {
   if (receiveEvent === undefined) return false;
   const { before, after } = receiveEvent;
   return (

@@ -11,13 +11,13 @@ import { addSimulation } from "./simulated-film.ts";
  * The delay added to every message. It is longer than a disk write, so that the followers reply
  * together and none falls a round behind.
  */
-const DELAY_MS = 60;
+const MESSAGE_DELAY_MS = 60;
 
 /**
  * How the traces are polled until the nodes are idle. The interval spans a few message delays. The
  * nodes count as idle once a read brings no new event to animate.
  */
-const IDLE_POLLING = { quietMs: 150, roundsMax: 40 } as const;
+const IDLE_POLLING = { intervalMs: 150, readsMax: 40 } as const;
 
 /**
  * Runs a scripted Raft lesson at the nodes' own speed, and records it as an animation for playback.
@@ -47,8 +47,8 @@ export class RecordingStoryRunner extends StoryRunner {
 
   override async caption(text: string, options?: CaptionOptions): Promise<void> {
     await this.#updateFilm();
-    this.#film.caption(text, options);
-    await this.#setMessageDelay(DELAY_MS);
+    this.#film.showCaption(text, options);
+    await this.#setMessageDelay(MESSAGE_DELAY_MS);
   }
 
   override async skipToNextCaption(): Promise<void> {
@@ -66,12 +66,12 @@ export class RecordingStoryRunner extends StoryRunner {
     this.#film.add(this.#film.recording.request(id, label));
   }
 
-  override show(): Promise<void> {
+  override showLogs(): Promise<void> {
     return this.#updateFilm();
   }
 
-  override check(claim: string, holds: boolean): void {
-    super.check(claim, holds);
+  override check(claim: string, isTrue: boolean): void {
+    super.check(claim, isTrue);
     this.#passedChecks.push(claim);
   }
 
@@ -82,23 +82,23 @@ export class RecordingStoryRunner extends StoryRunner {
     this.#film.add(...this.#film.recording.crash([id]));
   }
 
-  override async cutOff(...side: readonly NodeId[]): Promise<void> {
+  override async cutOff(...isolatedIds: readonly NodeId[]): Promise<void> {
     await this.#updateFilm();
-    await super.cutOff(...side);
-    this.#film.add(this.#film.recording.partition(side));
+    await super.cutOff(...isolatedIds);
+    this.#film.add(this.#film.recording.partition(isolatedIds));
   }
 
   override async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
     const { recording } = this.#film;
-    const remove = await super.injectFault(id, fault);
-    const holdsPeerMessages =
+    const removeFault = await super.injectFault(id, fault);
+    const withholdsPeerMessages =
       fault.kind === "gate" && fault.action === "hold" && fault.message !== "PutReply";
-    if (holdsPeerMessages || fault.kind === "link") recording.mayDeliverLate = true;
-    if (fault.kind !== "link") return remove;
+    if (withholdsPeerMessages || fault.kind === "link") recording.mayDeliverLate = true;
+    if (fault.kind !== "link") return removeFault;
     this.#film.add(recording.delay(id, fault.peer, fault.delayMs));
     return async () => {
       await this.#updateFilm();
-      await remove();
+      await removeFault();
       this.#film.add(recording.partition([]));
     };
   }
@@ -110,18 +110,18 @@ export class RecordingStoryRunner extends StoryRunner {
   override async campaign(id: NodeId): Promise<void> {
     if (!this.isBasicRaft) return await super.campaign(id);
     // Set the message delays again, because a node loses them when it restarts.
-    await this.delayMessages();
+    await this.applyLinkFaults();
     await this.refresh();
-    const term = Math.max(...this.nodes.map(({ currentTerm }) => currentTerm));
-    while (this.node(id).currentTerm <= term && this.node(id).role !== "leader") {
+    const highestTerm = Math.max(...this.nodes.map(({ currentTerm }) => currentTerm));
+    while (this.node(id).currentTerm <= highestTerm && this.node(id).role !== "leader") {
       await this.forceElectionTimeout(id);
       await this.#readUntilIdle();
       await this.refresh();
     }
   }
 
-  override until(what: string, holds: () => boolean): Promise<void> {
-    return super.until(what, () => {
+  override until(description: string, condition: () => boolean): Promise<void> {
+    return super.until(description, () => {
       const { recording } = this.#film;
       if (recording.options.isSlow === true) {
         const timers = this.nodes.map(
@@ -138,7 +138,7 @@ export class RecordingStoryRunner extends StoryRunner {
         );
         recording.sampleTimers(Date.now(), new Map(timers));
       }
-      return holds();
+      return condition();
     });
   }
 
@@ -150,12 +150,14 @@ export class RecordingStoryRunner extends StoryRunner {
   protected override async conclude(story: Story): Promise<void> {
     await this.caption(story.rule, { title: "The rule" });
     if (!this.isSlow) {
-      this.#film.caption(formatFurtherReading(story), { title: "The outcome matches the paper" });
+      this.#film.showCaption(formatFurtherReading(story), {
+        title: "The outcome matches the paper",
+      });
     }
   }
 
   async #setMessageDelay(delayMs: number): Promise<void> {
-    if (this.isBasicRaft && !this.isSlow) await this.delayMessages(delayMs);
+    if (this.isBasicRaft && !this.isSlow) await this.applyLinkFaults(delayMs);
   }
 
   /** Brings the film up to date. */
@@ -181,12 +183,12 @@ export class RecordingStoryRunner extends StoryRunner {
    * lost.
    */
   async #readUntilIdle(): Promise<void> {
-    for (let [round, previousCount] = [0, -1]; round < IDLE_POLLING.roundsMax; round += 1) {
+    for (let [round, previousCount] = [0, -1]; round < IDLE_POLLING.readsMax; round += 1) {
       await this.#readTraces();
       const { pendingCount } = this.#film.recording;
       if (pendingCount === previousCount) return;
       previousCount = pendingCount;
-      await sleep(IDLE_POLLING.quietMs);
+      await sleep(IDLE_POLLING.intervalMs);
     }
   }
 

@@ -25,7 +25,7 @@ export async function addSimulation(
     // `parts` holds the events of each phase of the simulation. The first phase only sets the
     // cluster up, so it has no caption.
     const text = captions[at - 1];
-    if (text !== undefined) film.caption(text);
+    if (text !== undefined) film.showCaption(text);
     await addCues(film, cues);
   }
   return scenes;

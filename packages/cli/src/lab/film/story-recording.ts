@@ -19,13 +19,13 @@ import { isTimeout, toWaves } from "./waves.ts";
  * How long each wave lasts on the recording's virtual clock. A wave is a group of messages that are
  * drawn in flight together.
  */
-const FLIGHT_MS = 1000;
+const WAVE_DURATION_MS = 1000;
 
 /**
  * The virtual time skipped after each `takeClips` call. The narration describes only recent events,
  * so the gap keeps it from mentioning the earlier ones again.
  */
-const GAP_MS = 20 * FLIGHT_MS;
+const NARRATION_GAP_MS = 20 * WAVE_DURATION_MS;
 
 /**
  * The fraction of their path that messages have travelled when a step ends, so that a paused
@@ -37,9 +37,9 @@ const FLIGHT_FRACTION_SHOWN = 0.8;
  * When drawing an event, use a sample of the election timers taken at least this long after the
  * event. An earlier sample might not show the event's effect yet.
  */
-const SAMPLE_DELAY_MS = 300;
+const TIMER_SAMPLE_DELAY_MS = 300;
 
-type Timers = ReadonlyMap<NodeId, NodeInternals["timer"]>;
+type ElectionTimers = ReadonlyMap<NodeId, NodeInternals["timer"]>;
 
 /** One step of the animation, without its caption. */
 export interface Clip {
@@ -72,10 +72,10 @@ export class StoryRecording {
   /** Whether a message that has not arrived may still do so. Otherwise it is drawn as lost. */
   mayDeliverLate: boolean;
   readonly #events: LiveEvent[] = [];
-  readonly #consumedCounts = new Map<NodeId, number>();
-  readonly #seenKeys = new Set<string>();
-  readonly #down = new Set<NodeId>();
-  readonly #timerSamples: { readonly wallMs: number; readonly timers: Timers }[] = [];
+  readonly #consumedEventCounts = new Map<NodeId, number>();
+  readonly #seenEventKeys = new Set<string>();
+  readonly #downNodeIds = new Set<NodeId>();
+  readonly #timerSamples: { readonly wallMs: number; readonly timers: ElectionTimers }[] = [];
   #links: readonly SceneLink[] = [];
   /** The current time on the virtual clock. */
   #nowMs = 0;
@@ -95,12 +95,12 @@ export class StoryRecording {
    * into clips. Only those worth animating count, so idle heartbeats do not.
    */
   get pendingCount(): number {
-    return selectNotable(this.#pending(), new Set(this.#seenKeys)).filter(
+    return selectNotable(this.#pendingEvents(), new Set(this.#seenEventKeys)).filter(
       ({ event, partner }) => partner !== null || event.fact.kind === "persisted",
     ).length;
   }
 
-  sampleTimers(wallMs: number, timers: Timers): void {
+  sampleTimers(wallMs: number, timers: ElectionTimers): void {
     this.#timerSamples.push({ wallMs, timers });
   }
 
@@ -112,29 +112,33 @@ export class StoryRecording {
     const { showsHeartbeats = false } = options;
     const { isSlow = false } = this.options;
     const waves = this.#takeWaves(options);
-    const times = new Map<OrderedEvent | null, number>(
-      waves.flatMap((wave, at) => wave.map((one) => [one, this.#nowMs + (at + 1) * FLIGHT_MS])),
+    const virtualMsByEvent = new Map<OrderedEvent | null, number>(
+      waves.flatMap((wave, at) =>
+        wave.map((one) => [one, this.#nowMs + (at + 1) * WAVE_DURATION_MS]),
+      ),
     );
     const clips: Clip[] = [];
-    let before = this.stillClip().frameAt(1);
+    let previousFrame = this.stillClip().frameAt(1);
     for (const [at, wave] of waves.entries()) {
       const timeout = wave.find(({ event }) => isTimeout(event));
-      if (isSlow && timeout !== undefined) clips.push(this.#countdown(timeout.event.atMs));
-      const clip = this.#addWave(dropOverlapping(wave), times);
+      if (isSlow && timeout !== undefined) {
+        clips.push(this.#electionCountdownClip(timeout.event.atMs));
+      }
+      const clip = this.#addWave(dropOverlapping(wave), virtualMsByEvent);
       const frame = clip.frameAt(1);
-      const hasNewSentence = clips.length > 0 && frame.sentence !== before.sentence;
+      const hasNewSentence = clips.length > 0 && frame.sentence !== previousFrame.sentence;
       const causesRejectionOrNewTerm = waves[at + 1]?.some(isRejectionOrNewTerm) === true;
       if (
         showsHeartbeats ||
         hasNewSentence ||
         causesRejectionOrNewTerm ||
-        hasVisibleChange(frame.scene, before.scene)
+        hasVisibleChange(frame.scene, previousFrame.scene)
       ) {
         clips.push(clip);
       }
-      before = frame;
+      previousFrame = frame;
     }
-    this.#nowMs += GAP_MS;
+    this.#nowMs += NARRATION_GAP_MS;
     this.#wallMs = this.#timerSamples.at(-1)?.wallMs ?? 0;
     return clips;
   }
@@ -144,9 +148,9 @@ export class StoryRecording {
    * down already.
    */
   crash(ids: readonly NodeId[]): Clip[] {
-    const crashed = ids.filter((id) => !this.#down.has(id));
+    const crashed = ids.filter((id) => !this.#downNodeIds.has(id));
     if (crashed.length === 0) return [];
-    for (const id of crashed) this.#down.add(id);
+    for (const id of crashed) this.#downNodeIds.add(id);
     return [
       this.stillClip(
         `${formatList(crashed)} ${crashed.length === 1 ? "crashes" : "crash"}. A node's log, term and vote stay on its disk.`,
@@ -202,29 +206,32 @@ export class StoryRecording {
 
   #takeWaves({ showsHeartbeats = false, showsReads = false }: ClipOptions): OrderedEvent[][] {
     const { showsPreVotes = false } = this.options;
-    const pending = this.#pending().filter(
+    const pending = this.#pendingEvents().filter(
       ({ event }) => showsReads || !event.fact.kind.startsWith("read"),
     );
     for (const [id, nodeEvents] of this.traceTailer.eventsByNode) {
-      this.#consumedCounts.set(id, nodeEvents.length);
+      this.#consumedEventCounts.set(id, nodeEvents.length);
     }
-    const order = showsHeartbeats ? pending : selectNotable(pending, this.#seenKeys);
-    return toWaves(order.filter(({ event }) => showsPreVotes || !isPreVote(event)));
+    const shownEvents = showsHeartbeats ? pending : selectNotable(pending, this.#seenEventKeys);
+    return toWaves(shownEvents.filter(({ event }) => showsPreVotes || !isPreVote(event)));
   }
 
-  #pending(): OrderedEvent[] {
+  #pendingEvents(): OrderedEvent[] {
     const pendingByNode = [...this.traceTailer.eventsByNode].map(
-      ([id, nodeEvents]) => [id, nodeEvents.slice(this.#consumedCounts.get(id))] as const,
+      ([id, nodeEvents]) => [id, nodeEvents.slice(this.#consumedEventCounts.get(id))] as const,
     );
     // All nodes share this machine's clock.
     return causalOrder(new Map(pendingByNode), []).order;
   }
 
-  #addWave(wave: readonly OrderedEvent[], times: ReadonlyMap<OrderedEvent | null, number>): Clip {
-    this.#nowMs += FLIGHT_MS;
+  #addWave(
+    wave: readonly OrderedEvent[],
+    virtualMsByEvent: ReadonlyMap<OrderedEvent | null, number>,
+  ): Clip {
+    this.#nowMs += WAVE_DURATION_MS;
     let sentenceOverride = {};
     for (const { event, partner } of wave) {
-      const arrivesAtMs = times.get(partner) ?? null;
+      const arrivesAtMs = virtualMsByEvent.get(partner) ?? null;
       const isDeliveryKnown =
         event.fact.kind === "send" && (arrivesAtMs !== null || !this.mayDeliverLate);
       this.#events.push({
@@ -233,10 +240,10 @@ export class StoryRecording {
         ...(isDeliveryKnown ? { arrivesAtMs } : {}),
       });
       const sample = this.#timerSamples.find(
-        ({ wallMs }) => wallMs >= event.atMs + SAMPLE_DELAY_MS,
+        ({ wallMs }) => wallMs >= event.atMs + TIMER_SAMPLE_DELAY_MS,
       );
-      this.#wallMs = Math.max(this.#wallMs, sample?.wallMs ?? event.atMs + SAMPLE_DELAY_MS);
-      if (event.fact.kind === "start" && this.#down.delete(event.nodeId)) {
+      this.#wallMs = Math.max(this.#wallMs, sample?.wallMs ?? event.atMs + TIMER_SAMPLE_DELAY_MS);
+      if (event.fact.kind === "start" && this.#downNodeIds.delete(event.nodeId)) {
         sentenceOverride = {
           sentence: `${event.nodeId} restarts as a follower, with the log and the term that are on its disk.`,
         };
@@ -246,13 +253,13 @@ export class StoryRecording {
     return {
       events: wave.map(({ event }) => event),
       frameAt: (fraction) => ({
-        ...draw(fraction * FLIGHT_FRACTION_SHOWN * FLIGHT_MS, wallMs),
+        ...draw(fraction * FLIGHT_FRACTION_SHOWN * WAVE_DURATION_MS, wallMs),
         ...sentenceOverride,
       }),
     };
   }
 
-  #countdown(toMs: number): Clip {
+  #electionCountdownClip(toMs: number): Clip {
     const [draw, fromMs] = [this.#createRenderer(), Math.min(this.#wallMs, toMs)];
     const sentence =
       "A node that hears from no leader lets its election timer run down. Each timer has a random length: watch the shortest bar.";
@@ -264,28 +271,28 @@ export class StoryRecording {
   }
 
   /** Returns a function that draws the recording as it is now, whatever is added to it later. */
-  #createRenderer(): (laterMs: number, wallMs: number) => LiveFrame {
-    const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#down)];
+  #createRenderer(): (offsetMs: number, wallMs: number) => LiveFrame {
+    const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#downNodeIds)];
     // `buildLiveFrame` treats a message as lost if the receiver's trace has been read far enough
     // and shows no receipt. This recording leaves out events, so that would be wrong here. Claiming
     // that no trace has been read prevents it.
-    const readUntilMs = new Map(this.options.ids.map((id) => [id, 0]));
+    const traceReadUntilMs = new Map(this.options.ids.map((id) => [id, 0]));
     const activity = {
       events: this.#events,
-      readUntilMs,
+      traceReadUntilMs,
       entryAt: this.traceTailer.entryAt,
-      problem: null,
+      missingMessagesNotice: null,
     };
-    return (laterMs, wallMs) => {
+    return (offsetMs, wallMs) => {
       const timers = this.#timerSamples.findLast((one) => one.wallMs <= wallMs)?.timers;
       const nodes = this.options.ids.map((id) =>
         down.has(id)
-          ? { id, absence: "killed" as const }
-          : { id, absence: null, timer: timers?.get(id) ?? null },
+          ? { id, unavailableReason: "killed" as const }
+          : { id, unavailableReason: null, timer: timers?.get(id) ?? null },
       );
       return buildLiveFrame(activity, {
-        nowMs: nowMs + laterMs,
-        messageDelayMs: FLIGHT_MS,
+        nowMs: nowMs + offsetMs,
+        messageDelayMs: WAVE_DURATION_MS,
         nodes,
         links,
         selectedId: null,

@@ -3,7 +3,7 @@ import {
   checkSameState,
   transferLeadership,
   logHasPut,
-  leadersIn,
+  formatLeaderIds,
   loseElection,
   nextLogIndex,
   startIdleCluster,
@@ -31,13 +31,13 @@ export const splitVote: Story = {
     await lab.caption(
       "Four nodes have no leader, and a candidate needs 3 votes. n1 and n2 time out together. n1's request reaches n3 first, and n2's reaches n4 first. A node has only one vote in each term.",
     );
-    const gateOpeners = [];
+    const earlyGateOpeners = [];
     for (const [id, peer] of [
       ["n1", "n2"],
       ["n2", "n1"],
     ] as const) {
-      gateOpeners.push(await lab.gate(id, { message: "PreVote", peer }));
-      gateOpeners.push(await lab.gate(id, { action: "hold", message: "RequestVote" }));
+      earlyGateOpeners.push(await lab.gate(id, { message: "PreVote", peer }));
+      earlyGateOpeners.push(await lab.gate(id, { action: "hold", message: "RequestVote" }));
       await lab.gate(id, { message: "PreVote", term: 2 });
       if (lab.isBasicRaft) await lab.forceElectionTimeout(id);
     }
@@ -49,17 +49,17 @@ export const splitVote: Story = {
       await lab.gate("n1", { action: "hold", message: "RequestVote", peer: "n4" }),
       await lab.gate("n2", { action: "hold", message: "RequestVote", peer: "n3" }),
     ];
-    for (const open of gateOpeners) await open();
-    for (const id of ["n3", "n4"]) await lab.quote(id, "voteGranted");
+    for (const open of earlyGateOpeners) await open();
+    for (const id of ["n3", "n4"]) await lab.quoteNodeEvent(id, "voteGranted");
     for (const open of lateGateOpeners) await open();
-    for (const id of ["n3", "n4"]) await lab.quote(id, "voteRefused", "had voted");
+    for (const id of ["n3", "n4"]) await lab.quoteNodeEvent(id, "voteRefused", "had voted");
     await lab.refresh();
     lab.check(
       "the vote is split 2 to 2: term 1 has no leader, and all logs are still empty",
       lab.nodes.map(({ votedFor }) => votedFor).join(" ") === "n1 n2 n1 n2" &&
-        leadersIn(lab.nodes) === "",
+        formatLeaderIds(lab.nodes) === "",
     );
-    await lab.show();
+    await lab.showLogs();
 
     lab.say(
       "Neither candidate can win, and without a leader the cluster accepts no writes. Each node now waits for a random election timeout. The first to time out usually campaigns alone, in a new term.",
@@ -68,11 +68,13 @@ export const splitVote: Story = {
       "Nobody can win term 1, so the nodes wait for their timers again. Timeouts are random, so one node is usually well ahead. Here we let n3 be first: in term 2, every node has a new vote.",
     );
     await (lab.isBasicRaft ? lab.campaign("n3") : lab.letCampaign(...lab.daemons.ids));
-    await lab.until("a leader is elected", () => lab.daemons.ids.includes(leadersIn(lab.nodes)));
-    const winner = leadersIn(lab.nodes);
-    await lab.quote(winner, "electionWon");
+    await lab.until("a leader is elected", () =>
+      lab.daemons.ids.includes(formatLeaderIds(lab.nodes)),
+    );
+    const winner = formatLeaderIds(lab.nodes);
+    await lab.quoteNodeEvent(winner, "electionWon");
     await lab.untilCaughtUp(winner);
-    await lab.show();
+    await lab.showLogs();
     lab.check(
       `all nodes recognize ${winner} as leader, in a later term`,
       lab.nodes.every(({ leaderId, currentTerm }) => leaderId === winner && currentTerm > 1),
@@ -103,7 +105,7 @@ export const outdatedCandidate: Story = {
     await lab.gate("n1", { message: "AppendEntries", index: await nextLogIndex(lab) });
     await writeWithoutCommit(lab, "3");
     await lab.kill("n1");
-    await lab.show();
+    await lab.showLogs();
     await loseElection(lab, "n5", ["n2", "n3", "n4"]);
     lab.say("n2 has every committed entry, and campaigns next.");
     await lab.caption(
@@ -116,9 +118,9 @@ export const outdatedCandidate: Story = {
       "n1 restarts. Its x=3 conflicts with the new leader's log, and is overwritten. That is harmless: it was never committed, and its client got no reply.",
     );
     await lab.start("n1");
-    await lab.quote("n1", "entriesTruncated");
+    await lab.quoteNodeEvent("n1", "entriesTruncated");
     await lab.untilCaughtUp("n2");
-    await lab.show();
+    await lab.showLogs();
     lab.check(
       "x=2 is in every log, and x=3 in none",
       lab.nodes.every((node) => logHasPut(node, "x=2") && !logHasPut(node, "x=3")),
@@ -151,27 +153,28 @@ export const slowLink: Story = {
       jitterMs: 0,
     });
     await lab.letCampaign("n3");
-    await lab.quote("n3", "roleChanged", `pre-votes for term ${term + 1}`);
-    await lab.quote("n2", "voteRefused", "n1 leads");
+    await lab.quoteNodeEvent("n3", "roleChanged", `pre-votes for term ${term + 1}`);
+    await lab.quoteNodeEvent("n2", "voteRefused", "n1 leads");
     await lab.caption("The term has not changed, so n1 still leads. It commits x=2 with n2.");
     lab.say("Meanwhile a client writes x=2.");
     await client.put("x", "2");
     await lab.untilCaughtUp("n1", ["n2"]);
     lab.check(
       `n1 is still leader in term ${term}, and has committed x=2 with n2`,
-      leadersIn(lab.nodes) === "n1" && lab.nodes.every(({ currentTerm }) => currentTerm === term),
+      formatLeaderIds(lab.nodes) === "n1" &&
+        lab.nodes.every(({ currentTerm }) => currentTerm === term),
     );
-    await lab.show();
+    await lab.showLogs();
     lab.say("The link recovers. n3 catches up, and we transfer leadership to it.");
     await lab.caption(
       "The link recovers, and n3 catches up. Then we ask n1 to hand over to n3, to show that nothing is lost when n3 leads.",
     );
     await heal();
     await transferLeadership(lab, "n1", "n3");
-    await lab.show();
+    await lab.showLogs();
     lab.check("n3 is leader, and nothing was lost: x is 2", (await readX(lab, "n3")) === "2");
 
-    const [partitioned, healed] = await lab.simulate({
+    const [nodesDuringPartition, nodesAfterHeal] = await lab.simulate({
       name: "slow-link",
       rule: "without-rule",
       captions: [
@@ -182,12 +185,12 @@ export const slowLink: Story = {
     lab.say(
       "Now we use simulated nodes WITHOUT PreVote. n3 is partitioned in both directions, and increments its term at every election timeout:",
     );
-    await lab.show(partitioned, "simulated");
+    await lab.showLogs(nodesDuringPartition, "simulated");
     lab.say("When the partition heals, n1 sees the higher term and must step down:");
-    await lab.show(healed, "simulated");
+    await lab.showLogs(nodesAfterHeal, "simulated");
     lab.check(
       "without the rule, a healthy leader is deposed and writes must wait for an election",
-      leadersIn(partitioned) === "n1" && leadersIn(healed) === "",
+      formatLeaderIds(nodesDuringPartition) === "n1" && formatLeaderIds(nodesAfterHeal) === "",
     );
   },
 };

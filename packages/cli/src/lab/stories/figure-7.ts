@@ -23,7 +23,7 @@ export const figure7: Story = {
   async play(lab) {
     await lab.begin({
       voters: 7,
-      prepared: { currentTerm: 7, logs: [LEADER_LOG, ...FOLLOWER_LOGS] },
+      initialState: { currentTerm: 7, logs: [LEADER_LOG, ...FOLLOWER_LOGS] },
     });
     lab.say(
       "Seven nodes start with logs left behind by a series of crashes. Each entry shows only the term in which a leader created it (each election starts a new term). Compared with n1, n2 and n3 are missing entries, n4 and n5 have extra entries, and n6 and n7 have both problems.",
@@ -31,11 +31,11 @@ export const figure7: Story = {
     await lab.caption(
       "Crashes have left these seven logs, as in the paper's Figure 7. Each entry shows its term. Compared with n1, n2 and n3 lack entries, n4 and n5 have extra ones, and n6 and n7 have both problems.",
     );
-    await lab.show();
+    await lab.showLogs();
     lab.say(
       "n1 requests votes. n4 and n5 refuse because their logs are more up to date, but 4 votes of 7 are enough.",
     );
-    lab.explain(UP_TO_DATE_DEFINITION);
+    lab.addLegend(UP_TO_DATE_DEFINITION);
     await lab.caption(
       "n1 asks for votes. n4 and n5 refuse, because their logs are more up to date: a later last term, or the same one and more entries. But 4 votes of 7 are enough.",
       {
@@ -47,13 +47,13 @@ export const figure7: Story = {
     lab.say(
       "For each follower, n1 finds the last entry on which their logs agree. Whatever the follower has after that was never committed: a committed entry is on a majority, so n1 could not have won without it. The followers delete those entries:",
     );
-    for (const id of ["n4", "n5", "n6", "n7"]) await lab.quote(id, "entriesTruncated");
+    for (const id of ["n4", "n5", "n6", "n7"]) await lab.quoteNodeEvent(id, "entriesTruncated");
     await lab.untilCaughtUp("n1");
-    const log = [...LEADER_LOG, lab.node("n1").currentTerm];
-    await lab.show(
+    const expectedTerms = [...LEADER_LOG, lab.node("n1").currentTerm];
+    await lab.showLogs(
       lab.logViews.map((node) => ({
         ...node,
-        entries: node.entries.filter(({ index }) => index <= log.length),
+        entries: node.entries.filter(({ index }) => index <= expectedTerms.length),
       })),
     );
     await lab.caption(
@@ -61,7 +61,9 @@ export const figure7: Story = {
     );
     lab.check(
       "all seven logs hold n1's ten entries, followed by its no-op",
-      lab.nodes.every((node) => log.every((term, at) => termAt(node, at + 1) === term)),
+      lab.nodes.every((node) =>
+        expectedTerms.every((term, offset) => termAt(node, offset + 1) === term),
+      ),
     );
     checkSameState(lab);
   },

@@ -1,15 +1,15 @@
 import { withTermsOnly } from "../log-picture.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
-import { leadersIn, termAt, UP_TO_DATE_DEFINITION } from "./shared-steps.ts";
+import { formatLeaderIds, termAt, UP_TO_DATE_DEFINITION } from "./shared-steps.ts";
 
 /**
  * The last log index that is drawn, as in Figure 8 of the Raft paper. A real leader appends further
  * entries once the first entry of its term commits. Those are left out.
  */
-const LAST_INDEX = 3;
+const LAST_SHOWN_INDEX = 3;
 
 function showLogs(lab: StoryRunner): Promise<void> {
-  return lab.show(withTermsOnly(lab.logViews, LAST_INDEX));
+  return lab.showLogs(withTermsOnly(lab.logViews, LAST_SHOWN_INDEX));
 }
 
 function nodesWithEntry2(lab: StoryRunner, term: number): string {
@@ -23,8 +23,11 @@ function runStepA(lab: StoryRunner): Promise<void> {
   // Step (c) must deliver entry 2 but not entry 3. It uses `lab.gate`, which drops a node's
   // matching messages and cannot drop part of a message. So entry 2 is made large enough to need an
   // AppendEntries of its own.
-  const logs = [[1, 2], [1, 2], [1], [1], [1]];
-  return lab.begin({ voters: 5, prepared: { currentTerm: 2, logs, largeIndex: 2 } });
+  const entryTermsByNode = [[1, 2], [1, 2], [1], [1], [1]];
+  return lab.begin({
+    voters: 5,
+    initialState: { currentTerm: 2, logs: entryTermsByNode, largeIndex: 2 },
+  });
 }
 
 async function runStepB(lab: StoryRunner): Promise<void> {
@@ -39,16 +42,16 @@ async function runStepC(lab: StoryRunner): Promise<() => Promise<void>> {
   await lab.kill("n5");
   await lab.start("n1");
   await lab.gate("n1", { message: "AppendEntries", index: 2, peer: "n4" });
-  const release = await lab.gate("n1", { message: "AppendEntries", index: 3 });
+  const unblockEntry3 = await lab.gate("n1", { message: "AppendEntries", index: 3 });
   await lab.elect("n1");
   await lab.until(
     "n1 knows that two followers have entry 2",
     () => lab.node("n1").peers.filter(({ matchIndex }) => matchIndex === 2).length === 2,
   );
-  return release;
+  return unblockEntry3;
 }
 
-async function playAToC(lab: StoryRunner): Promise<void> {
+async function playStepsAToC(lab: StoryRunner): Promise<void> {
   await runStepA(lab);
   lab.say(
     "(a) n1 to n5 are the paper's S1 to S5. n1 was the leader in term 2 (each election starts a new term), and has replicated entry 2 only to n2.",
@@ -65,7 +68,7 @@ async function playAToC(lab: StoryRunner): Promise<void> {
       "(b) n5 appends a different entry 2, of term 3. Its messages are lost, so no other node gets that entry.",
   });
   await runStepB(lab);
-  await lab.quote("n5", "electionWon");
+  await lab.quoteNodeEvent("n5", "electionWon");
   await showLogs(lab);
   lab.check("only n5 has an entry 2 from term 3", nodesWithEntry2(lab, 3) === "n5");
   lab.say(
@@ -79,7 +82,7 @@ async function playAToC(lab: StoryRunner): Promise<void> {
     },
   );
   await runStepC(lab);
-  await lab.quote("n1", "electionWon");
+  await lab.quoteNodeEvent("n1", "electionWon");
   await showLogs(lab);
   lab.check(
     "n1 knows that entry 2 from term 2 is on 3 of 5 nodes, but does not commit it",
@@ -87,11 +90,11 @@ async function playAToC(lab: StoryRunner): Promise<void> {
   );
 }
 
-async function playD(lab: StoryRunner): Promise<void> {
+async function playStepD(lab: StoryRunner): Promise<void> {
   lab.say(
     "(d) Here is why. n1 crashes and n5 restarts. Its last entry has a higher term than that of any other running node, so they vote for it.",
   );
-  lab.explain(UP_TO_DATE_DEFINITION);
+  lab.addLegend(UP_TO_DATE_DEFINITION);
   await lab.caption(
     "(d) Here is why. n1 crashes, and n5 restarts. It is too late for term 4, but it wins term 5: its last entry, of term 3, is newer than that of any running node.",
     {
@@ -102,7 +105,7 @@ async function playD(lab: StoryRunner): Promise<void> {
   await lab.kill("n1");
   await lab.start("n5");
   await lab.elect("n5");
-  await lab.quote("n5", "electionWon");
+  await lab.quoteNodeEvent("n5", "electionWon");
   await lab.untilCaughtUp("n5");
   await showLogs(lab);
   lab.check(
@@ -111,17 +114,17 @@ async function playD(lab: StoryRunner): Promise<void> {
   );
 }
 
-async function playE(lab: StoryRunner): Promise<void> {
+async function playStepE(lab: StoryRunner): Promise<void> {
   lab.say(
     "(e) We repeat (a) to (c). This time entry 3, from n1's own term, reaches a majority before n1 crashes.",
   );
   await runStepA(lab);
   await runStepB(lab);
-  const release = await runStepC(lab);
+  const unblockEntry3 = await runStepC(lab);
   await lab.caption(
     "(e) We go back to the end of (c). This time entry 3, of n1's own term, reaches a majority. n1 commits it, and entry 2 with it.",
   );
-  await release();
+  await unblockEntry3();
   await lab.untilCaughtUp("n1", ["n1", "n2", "n3"]);
   lab.check(
     "entry 2 from term 2 is committed together with entry 3",
@@ -142,10 +145,10 @@ async function playE(lab: StoryRunner): Promise<void> {
     "n5 restarts and asks for votes. n2 and n3 refuse, because their last entry has a higher term. Of the running nodes only they can win, and both have entry 2 from term 2.",
   );
   await showLogs(lab);
-  lab.check("n5 is not elected", leadersIn(lab.nodes) === "");
+  lab.check("n5 is not elected", formatLeaderIds(lab.nodes) === "");
 }
 
-async function playWithoutRule(lab: StoryRunner): Promise<void> {
+async function playWithoutCurrentTermRule(lab: StoryRunner): Promise<void> {
   const [afterCommit, afterOverwrite] = await lab.simulate({
     name: "figure-8",
     rule: "without-rule",
@@ -157,9 +160,9 @@ async function playWithoutRule(lab: StoryRunner): Promise<void> {
   lab.say(
     "Now we repeat (c) on simulated nodes that commit ANY entry stored on a majority. n1 counts three replicas and commits entry 2:",
   );
-  await lab.show(withTermsOnly(afterCommit, LAST_INDEX), "simulated");
+  await lab.showLogs(withTermsOnly(afterCommit, LAST_SHOWN_INDEX), "simulated");
   lab.say("n1 crashes, and n5 wins as in (d):");
-  await lab.show(withTermsOnly(afterOverwrite, LAST_INDEX), "simulated");
+  await lab.showLogs(withTermsOnly(afterOverwrite, LAST_SHOWN_INDEX), "simulated");
   lab.check(
     "without the rule, a committed entry is overwritten",
     afterCommit[0]?.commitIndex === 2 &&
@@ -175,9 +178,9 @@ export const figure8: Story = {
   rule: "A leader commits by counting replicas only for entries of its own term. Entries from earlier terms are committed indirectly, when a later entry commits.",
   read: "Raft §5.4.2 and Figure 8",
   async play(lab) {
-    await playAToC(lab);
-    await playD(lab);
-    await playE(lab);
-    await playWithoutRule(lab);
+    await playStepsAToC(lab);
+    await playStepD(lab);
+    await playStepE(lab);
+    await playWithoutCurrentTermRule(lab);
   },
 };

@@ -3,7 +3,7 @@ import type { Story } from "../story-runner.ts";
 import { outdatedCandidate, slowLink, splitVote } from "./elections.ts";
 import { figure7 } from "./figure-7.ts";
 import { figure8 } from "./figure-8.ts";
-import { CHANGE_CRASHES, jointConsensus } from "./joint-changes.ts";
+import { CHANGE_CRASH_STORIES, jointConsensus } from "./joint-changes.ts";
 import { LEADER_CRASHES } from "./leader-crashes.ts";
 import { lostQuorum } from "./lost-quorum.ts";
 import { learner, naiveChange, removedServer, removeLeader } from "./members.ts";
@@ -29,7 +29,7 @@ export const STORIES: readonly Story[] = [
   farBehind,
   naiveChange,
   jointConsensus,
-  ...CHANGE_CRASHES,
+  ...CHANGE_CRASH_STORIES,
   learner,
   removeLeader,
   removedServer,
@@ -48,7 +48,7 @@ export const COURSE: readonly Chapter<Story>[] = [
     stories: [
       naiveChange,
       jointConsensus,
-      ...CHANGE_CRASHES,
+      ...CHANGE_CRASH_STORIES,
       learner,
       removeLeader,
       removedServer,

@@ -3,8 +3,8 @@ import type { QuorateClient } from "@quorate/client/lib";
 
 import type { StoryRunner, Story } from "../story-runner.ts";
 import {
-  addMemberChange,
-  leadersIn,
+  createAddMemberChange,
+  formatLeaderIds,
   nextLogIndex,
   startIdleCluster,
   outcomeOf,
@@ -13,7 +13,7 @@ import {
   untilCrashed,
   untilStored,
   untilVoters,
-  votersAt,
+  votersSeenBy,
   winElection,
 } from "./shared-steps.ts";
 
@@ -22,17 +22,17 @@ const NEW_VOTERS = "n1 n2 n4";
 
 const SPLIT_BRAIN_NOTE = "Otherwise each could elect its own leader and commit different writes.";
 
-interface Change {
+interface PreparedChange {
   readonly client: QuorateClient;
   /** The index that the joint entry will get. The new configuration follows it. */
   readonly index: LogIndex;
   readonly requestChange: () => Promise<string>;
 }
 
-async function prepareChange(lab: StoryRunner): Promise<Change> {
+async function prepareChange(lab: StoryRunner): Promise<PreparedChange> {
   const client = await startIdleCluster(lab, { voters: 3, spares: 1 });
   await lab.skipToNextCaption();
-  await client.changeMembers(addMemberChange(lab, "n4", true));
+  await client.changeMembers(createAddMemberChange(lab, "n4", true));
   await lab.untilCaughtUp("n1");
   lab.say(
     `n4 has joined as a learner, a member without a vote (entry ${lab.node("n1").lastLogIndex}). It will replace n3, changing the voters from {${OLD_VOTERS}} to {${NEW_VOTERS}}. This takes two entries. The first is the joint configuration, "old+new", in which elections and commits need a majority of both sets. The second is the new configuration alone.`,
@@ -65,7 +65,7 @@ export const jointConsensus: Story = {
     await lab.caption(
       "n1 appends C_old,new, and we let it reach only n4. A configuration counts as soon as it is in a log. n1 and n4 are a majority of C_new, but not of C_old, so it is not committed.",
     );
-    const unblockFunctions = await Promise.all(
+    const gateOpeners = await Promise.all(
       ["n2", "n3"].map((peer) => lab.gate("n1", { message: "AppendEntries", peer, index })),
     );
     const changeOutcome = requestChange();
@@ -75,55 +75,55 @@ export const jointConsensus: Story = {
     );
     const writeOutcome = outcomeOf(client.put("x", "2", LONG_TIMEOUT));
     await untilStored(lab, index + 1, "n1", "n4");
-    await lab.quote("n4", "membersChanged", " to ");
+    await lab.quoteNodeEvent("n4", "membersChanged", " to ");
     lab.say("n4 adopts that configuration immediately, so it counts as one of the new voters.");
     lab.check(
       "n1 and n4 are a majority of the new voters but not of the old, so neither entry commits",
       lab.node("n1").commitIndex < index &&
         lab.node("n1").members.find(({ incoming }) => incoming === true)?.id === "n4",
     );
-    await lab.show();
+    await lab.showLogs();
     lab.say(
       "Now n2 and n3 receive the entries too. n1 commits old+new, and then the new configuration.",
     );
     await lab.caption(
       "Now the entries reach n2 and n3 too. With both majorities, n1 commits them, and appends C_new. Once a majority of C_new has that, the change is done, and n3 retires.",
     );
-    for (const open of unblockFunctions) await open();
+    for (const open of gateOpeners) await open();
     await untilVoters(lab, "n1", NEW_VOTERS);
-    await lab.quote("n3", "retired");
-    await lab.show();
+    await lab.quoteNodeEvent("n3", "retired");
+    await lab.showLogs();
     lab.check("the write sent during the change succeeds", (await writeOutcome) === "done");
     lab.check(
       `the change is complete: the voters are {${NEW_VOTERS}}`,
-      (await changeOutcome) === "done" && votersAt(lab, "n4") === NEW_VOTERS,
+      (await changeOutcome) === "done" && votersSeenBy(lab, "n4") === NEW_VOTERS,
     );
   },
 };
 
 /** A point in the membership change at which the leader crashes. */
-interface Crash {
+interface CrashPoint {
   readonly when: string;
   readonly question: string;
   /** Explains the printed logs. */
-  readonly note?: string;
+  readonly logsNote?: string;
   readonly explanation: string;
   readonly expectedVoters: string;
-  crashLeader(lab: StoryRunner, change: Change): Promise<void>;
+  crashLeader(lab: StoryRunner, change: PreparedChange): Promise<void>;
 }
 
 async function crashBeforeReplicating(
   lab: StoryRunner,
   index: LogIndex,
-  request: Change["requestChange"],
+  requestChange: PreparedChange["requestChange"],
 ): Promise<void> {
   await lab.gate("n1", { message: "AppendEntries", index });
-  void request();
+  void requestChange();
   await untilStored(lab, index, "n1");
   await lab.kill("n1");
 }
 
-const CRASHES: readonly Crash[] = [
+const CRASH_POINTS: readonly CrashPoint[] = [
   {
     when: "before it logs a membership change",
     question: "What if the leader dies before it logs the change?",
@@ -149,7 +149,7 @@ const CRASHES: readonly Crash[] = [
   {
     when: "after replicating old+new, before announcing its commit",
     question: "What if the leader dies once every node has C_old,new?",
-    note: "n1's row shows its state just before the crash. ",
+    logsNote: "n1's row shows its state just before the crash. ",
     explanation:
       "Only a node that has old+new can win, and it needs 2 of the 3 old voters and 2 of the 3 new. The winner then appends the new configuration itself.",
     expectedVoters: NEW_VOTERS,
@@ -199,7 +199,7 @@ function inPaperTerms(text: string): string {
   return text.replaceAll("old+new", "C_old,new").replaceAll("the new configuration", "C_new");
 }
 
-export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
+export const CHANGE_CRASH_STORIES: readonly Story[] = CRASH_POINTS.map((crash, at) => ({
   name: `change-crash-${at + 1}`,
   title: `the leader crashes ${crash.when}`,
   question: crash.question,
@@ -210,8 +210,8 @@ export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
     await lab.caption(inPaperTerms(`We ask n1 for the change. It crashes ${crash.when}.`));
     await crash.crashLeader(lab, change);
     lab.say(`n1 crashes ${crash.when}.`);
-    await lab.show();
-    lab.say((crash.note ?? "") + crash.explanation);
+    await lab.showLogs();
+    lab.say((crash.logsNote ?? "") + crash.explanation);
     await lab.caption(inPaperTerms(crash.explanation));
     await winElection(lab, "n2");
     await lab.untilCaughtUp("n2");
@@ -221,14 +221,14 @@ export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
     );
     await lab.start("n1");
     await lab.untilCaughtUp("n2");
-    await lab.show();
+    await lab.showLogs();
     lab.check(
       `${crash.expectedVoters === OLD_VOTERS ? "the change has left no trace" : "the change is complete"}: the voters are {${crash.expectedVoters}}`,
-      ["n1", "n2", "n4"].every((id) => votersAt(lab, id) === crash.expectedVoters),
+      ["n1", "n2", "n4"].every((id) => votersSeenBy(lab, id) === crash.expectedVoters),
     );
     lab.check(
       "there is one leader, and x is still 1",
-      leadersIn(lab.nodes) === "n2" && (await readX(lab, "n2")) === "1",
+      formatLeaderIds(lab.nodes) === "n2" && (await readX(lab, "n2")) === "1",
     );
   },
 }));

@@ -16,7 +16,7 @@ import {
 } from "./shared-steps.ts";
 
 /** A point in the processing of the write x=2 at which the leader crashes. */
-interface Crash extends Omit<Story, "name" | "play"> {
+interface CrashScenario extends Omit<Story, "name" | "play"> {
   /** Tells the viewer how far the write will get. */
   readonly caption: string;
   readonly voters: number;
@@ -26,25 +26,25 @@ interface Crash extends Omit<Story, "name" | "play"> {
    * Sends the write and crashes n1. It first calls `lab.gate` to intercept messages, which controls
    * how far the write gets. `index` is the log index that the write will have.
    */
-  crashLeader(lab: StoryRunner, index: LogIndex, write: () => void): Promise<void>;
+  crashLeader(lab: StoryRunner, index: LogIndex, sendWrite: () => void): Promise<void>;
 }
 
-const EXACTLY_ONCE =
+const EXACTLY_ONCE_EXPLANATION =
   "A client gives each write a sequence number, and every node remembers which ones it has applied, so a retry gets a reply but is not applied twice. Otherwise a late retry could overwrite a newer write from another client.";
 
-const CRASHES: readonly Crash[] = [
+const CRASH_SCENARIOS: readonly CrashScenario[] = [
   {
     title: "the leader crashes before it receives a write",
     question: "What if the leader dies before it handles a write?",
-    rule: `A write takes effect only once it is committed; until then it can be lost. A client that gets no reply therefore retries with the next leader, which is safe however far the first attempt got. ${EXACTLY_ONCE}`,
+    rule: `A write takes effect only once it is committed; until then it can be lost. A client that gets no reply therefore retries with the next leader, which is safe however far the first attempt got. ${EXACTLY_ONCE_EXPLANATION}`,
     read: "Raft §8",
     caption: "A client sends x=2. n1 crashes just before it handles the request.",
     voters: 3,
     entrySurvives: false,
-    async crashLeader(lab, _index, write) {
+    async crashLeader(lab, _index, sendWrite) {
       await lab.gate("n1", { action: "crash", direction: "from", message: "Put" });
       await lab.showRequest("n1", "x=2");
-      write();
+      sendWrite();
       await untilCrashed(lab, "n1");
       lab.say("The client sends x=2. n1 crashes just before it handles the request.");
       lab.check(
@@ -62,9 +62,9 @@ const CRASHES: readonly Crash[] = [
       "A client sends x=2. n1 stores it, but its messages to the followers are lost. Then it crashes.",
     voters: 3,
     entrySurvives: false,
-    async crashLeader(lab, index, write) {
+    async crashLeader(lab, index, sendWrite) {
       await lab.gate("n1", { message: "AppendEntries", index });
-      write();
+      sendWrite();
       await untilStored(lab, index, "n1");
       await lab.kill("n1");
       lab.say(
@@ -76,15 +76,15 @@ const CRASHES: readonly Crash[] = [
   {
     title: "the leader crashes with a write replicated but not committed",
     question: "What if every node has the write, but it is uncommitted?",
-    rule: `A new leader keeps its whole log, because it cannot know which entries its predecessor committed. But it must not commit an entry from an earlier term by counting replicas: in general, a node whose last entry has a higher term could still win and overwrite it (see the story figure-8). So the leader appends a no-op. Once a majority has stored the no-op, no node without it can win, so it commits, and every earlier entry with it. ${EXACTLY_ONCE}`,
+    rule: `A new leader keeps its whole log, because it cannot know which entries its predecessor committed. But it must not commit an entry from an earlier term by counting replicas: in general, a node whose last entry has a higher term could still win and overwrite it (see the story figure-8). So the leader appends a no-op. Once a majority has stored the no-op, no node without it can win, so it commits, and every earlier entry with it. ${EXACTLY_ONCE_EXPLANATION}`,
     read: "Raft §5.4.2 and §8",
     caption:
       "A client sends x=2. Every node stores it, but the followers' replies are lost, so n1 cannot commit it. Then n1 crashes.",
     voters: 3,
     entrySurvives: true,
-    async crashLeader(lab, index, write) {
+    async crashLeader(lab, index, sendWrite) {
       await lab.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
-      write();
+      sendWrite();
       await untilStored(lab, index, "n1", "n2", "n3");
       await lab.kill("n1");
       lab.say(
@@ -99,18 +99,18 @@ const CRASHES: readonly Crash[] = [
   {
     title: "the leader crashes with a write on only some followers",
     question: "What if only some followers have the write?",
-    rule: `A node votes only for a candidate whose log is at least as up to date as its own. Here every majority includes a node that has the entry, so only a candidate that has it can win. ${EXACTLY_ONCE}`,
+    rule: `A node votes only for a candidate whose log is at least as up to date as its own. Here every majority includes a node that has the entry, so only a candidate that has it can win. ${EXACTLY_ONCE_EXPLANATION}`,
     read: "Raft §5.4.1",
     caption:
       "A client sends x=2. It reaches n2 and n3, but not n4 or n5. n1 crashes before any reply reaches it, so nothing is committed.",
     voters: 5,
     entrySurvives: true,
-    async crashLeader(lab, index, write) {
+    async crashLeader(lab, index, sendWrite) {
       await lab.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
       for (const peer of ["n4", "n5"]) {
         await lab.gate("n1", { message: "AppendEntries", peer, index });
       }
-      write();
+      sendWrite();
       await untilStored(lab, index, "n1", "n2", "n3");
       await lab.kill("n1");
       lab.say(
@@ -122,16 +122,16 @@ const CRASHES: readonly Crash[] = [
   {
     title: "the leader crashes before it announces a commit",
     question: "What if only the dead leader knew of the commit?",
-    rule: `A leader commits an entry of its own term once a majority has stored it. Every later leader has that entry, even if it never learned of the commit: it needs votes from a majority, and at least one of those voters has the entry and rejects any candidate without it. ${EXACTLY_ONCE}`,
+    rule: `A leader commits an entry of its own term once a majority has stored it. Every later leader has that entry, even if it never learned of the commit: it needs votes from a majority, and at least one of those voters has the entry and rejects any candidate without it. ${EXACTLY_ONCE_EXPLANATION}`,
     read: "Raft §5.4.3",
     caption:
       "A client sends x=2. Every node stores it, and n1 commits it. But n1 crashes before that news reaches the followers or the client.",
     voters: 3,
     entrySurvives: true,
-    async crashLeader(lab, index, write) {
+    async crashLeader(lab, index, sendWrite) {
       await lab.gate("n1", { action: "hold", message: "PutReply" });
       await lab.gate("n1", { message: "AppendEntries", commit: index });
-      write();
+      sendWrite();
       await untilStored(lab, index, "n1", "n2", "n3");
       await lab.until("n1 commits", () => lab.node("n1").commitIndex >= index);
       await lab.kill("n1");
@@ -147,15 +147,15 @@ const CRASHES: readonly Crash[] = [
   {
     title: "the leader crashes just before it replies to the client",
     question: "If the reply is lost, does the retry write twice?",
-    rule: EXACTLY_ONCE,
+    rule: EXACTLY_ONCE_EXPLANATION,
     read: "Raft §8, and §6.3 of the dissertation",
     caption:
       "A client sends x=2. Every node stores, commits and applies it. But n1 crashes before its reply reaches the client.",
     voters: 3,
     entrySurvives: true,
-    async crashLeader(lab, index, write) {
+    async crashLeader(lab, index, sendWrite) {
       await lab.gate("n1", { action: "hold", message: "PutReply" });
-      write();
+      sendWrite();
       await lab.until("all nodes apply the write", () =>
         lab.nodes.every(({ lastApplied }) => lastApplied >= index),
       );
@@ -167,19 +167,25 @@ const CRASHES: readonly Crash[] = [
   },
 ];
 
-async function play(lab: StoryRunner, crash: Crash): Promise<void> {
+async function play(lab: StoryRunner, crash: CrashScenario): Promise<void> {
   const client = await startIdleCluster(lab, { voters: crash.voters });
   const index = await nextLogIndex(lab);
-  const term = lab.node("n1").currentTerm;
-  let result = "nothing";
+  const crashedLeaderTerm = lab.node("n1").currentTerm;
+  let writeOutcome = "nothing";
   await lab.caption(crash.caption);
   await crash.crashLeader(
     lab,
     index,
-    () => void outcomeOf(client.put("x", "2", LONG_TIMEOUT)).then((outcome) => (result = outcome)),
+    () =>
+      void outcomeOf(client.put("x", "2", LONG_TIMEOUT)).then(
+        (outcome) => (writeOutcome = outcome),
+      ),
   );
-  lab.check("the client has no reply, and cannot know how far its write got", result === "nothing");
-  await lab.show();
+  lab.check(
+    "the client has no reply, and cannot know how far its write got",
+    writeOutcome === "nothing",
+  );
+  await lab.showLogs();
 
   lab.say(
     "n2 stops receiving heartbeats and starts an election. Once it is leader, the client retries x=2 there.",
@@ -193,8 +199,8 @@ async function play(lab: StoryRunner, crash: Crash): Promise<void> {
     },
   );
   await winElection(lab, "n2");
-  await lab.until("the client gets a reply", () => result !== "nothing");
-  lab.check("the retry succeeds", result === "done");
+  await lab.until("the client gets a reply", () => writeOutcome !== "nothing");
+  lab.check("the retry succeeds", writeOutcome === "done");
   lab.say("n1 restarts and follows n2.");
   const losesEntry = !crash.entrySurvives && logHasPut(lab.node("n1"), "x=2");
   await lab.caption(
@@ -203,9 +209,9 @@ async function play(lab: StoryRunner, crash: Crash): Promise<void> {
       : "n1 restarts and follows n2, which sends it what it has missed.",
   );
   await lab.start("n1");
-  if (losesEntry) await lab.quote("n1", "entriesTruncated");
+  if (losesEntry) await lab.quoteNodeEvent("n1", "entriesTruncated");
   await lab.untilCaughtUp("n2");
-  await lab.show();
+  await lab.showLogs();
   if (crash.entrySurvives) {
     lab.say(
       "The second x=2 is the retry. It is in the log, but every node detects the duplicate and skips it.",
@@ -215,7 +221,7 @@ async function play(lab: StoryRunner, crash: Crash): Promise<void> {
     crash.entrySurvives
       ? `the crashed leader's entry ${index} survives and is committed`
       : `entry ${index} is the new leader's no-op: only the retry took effect`,
-    lab.nodes.every((node) => (termAt(node, index) === term) === crash.entrySurvives),
+    lab.nodes.every((node) => (termAt(node, index) === crashedLeaderTerm) === crash.entrySurvives),
   );
   const { found } = await client.get("x");
   lab.check(
@@ -225,7 +231,7 @@ async function play(lab: StoryRunner, crash: Crash): Promise<void> {
   checkSameState(lab);
 }
 
-export const LEADER_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
+export const LEADER_CRASHES: readonly Story[] = CRASH_SCENARIOS.map((crash, at) => ({
   ...crash,
   name: `leader-crash-${at + 1}`,
   play: (lab) => play(lab, crash),

@@ -7,16 +7,16 @@ import { applyRecovery, planRecovery, RecoveryError } from "@quorate/wire/recove
 import { dialer } from "../../connection/connect.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
 import {
-  addMemberChange,
+  createAddMemberChange,
   checkSameState,
-  leadersIn,
+  formatLeaderIds,
   nextLogIndex,
   outcomeOf,
   readX,
   SHORT_TIMEOUT,
   startIdleCluster,
   untilVoters,
-  votersAt,
+  votersSeenBy,
   writeWithoutCommit,
 } from "./shared-steps.ts";
 
@@ -34,7 +34,7 @@ export const lostQuorum: Story = {
   read: "docs/guides/recovery.md",
   async play(lab) {
     await startIdleCluster(lab, { voters: 3, spares: 2, preVotes: "hidden" });
-    const prematurePlan = await tryPlanRecovery(lab);
+    const prematurePlan = await planRecoveryOrError(lab);
     lab.check(
       "quorate recover refuses while a quorum answers",
       prematurePlan instanceof RecoveryError && prematurePlan.code === "quorum",
@@ -72,8 +72,8 @@ async function loseMajority(
   await lab.kill("n2");
   await lab.kill("n3");
   await lab.cutOff();
-  await lab.until("n1 steps down", () => leadersIn(lab.nodes) === "");
-  await lab.show();
+  await lab.until("n1 steps down", () => formatLeaderIds(lab.nodes) === "");
+  await lab.showLogs();
   const client = lab.client("n1");
   lab.check(
     "n1 is 1 of 3 voters: it can commit neither a write nor the removal of the others",
@@ -85,13 +85,13 @@ async function loseMajority(
 }
 
 async function recover(lab: StoryRunner, lostRevision: number): Promise<void> {
-  const { plan, source } = await untilPlanned(lab);
+  const { plan, source } = await waitForRecoveryPlan(lab);
   const { id, lastLogIndex, commitIndex } = source.log;
-  const lost = plan.lost.join(",");
+  const lostFlagValue = plan.lost.join(",");
   lab.say(
     `The operator runs quorate recover, which only prints a plan: ${id} has the best log, and ${plan.lost.join(" and ")} are lost. The log ends at entry ${lastLogIndex}, and ${id} knows it to be committed up to ${commitIndex}. The plan keeps all of it, because ${id} cannot tell whether the rest was acknowledged.`,
   );
-  lab.say(`The operator accepts it: quorate recover --apply ${plan.id} --lost ${lost}`);
+  lab.say(`The operator accepts it: quorate recover --apply ${plan.id} --lost ${lostFlagValue}`);
   await lab.caption(
     "The operator runs quorate recover, and accepts that n2 and n3 are lost. This is outside Raft: n1 founds a new lineage from its whole log, as the only voter.",
   );
@@ -102,10 +102,10 @@ async function recover(lab: StoryRunner, lostRevision: number): Promise<void> {
   await lab.caption(
     "The new lineage begins with a snapshot of all that n1 had. n1 is its only voter, and so a majority by itself.",
   );
-  await lab.show();
+  await lab.showLogs();
   lab.check(
     "n1 leads a new lineage as its only voter, and its old log is now a snapshot",
-    leadersIn(lab.nodes) === "n1" && votersAt(lab, "n1") === "n1",
+    formatLeaderIds(lab.nodes) === "n1" && votersSeenBy(lab, "n1") === "n1",
   );
   lab.check(
     "x=2 has taken effect, although it was never acknowledged",
@@ -151,14 +151,14 @@ async function addReplacementNodes(lab: StoryRunner): Promise<void> {
   lab.say("One node tolerates no failure, so n4 and n5 join with empty disks.");
   const client = lab.client("n1");
   for (const id of ["n4", "n5"]) {
-    const voters = `${votersAt(lab, "n1")} ${id}`;
+    const expectedVoters = `${votersSeenBy(lab, "n1")} ${id}`;
     await lab.caption(
       `One node tolerates no failure, so the cluster grows again. ${id} joins with an empty disk, catches up, and gets a vote.`,
     );
-    await client.changeMembers(addMemberChange(lab, id, false));
-    await untilVoters(lab, "n1", voters);
+    await client.changeMembers(createAddMemberChange(lab, id, false));
+    await untilVoters(lab, "n1", expectedVoters);
   }
-  await lab.show();
+  await lab.showLogs();
   checkSameState(lab);
 }
 
@@ -172,7 +172,7 @@ function recoveryTarget({ daemons }: StoryRunner): RecoveryTarget {
   };
 }
 
-async function tryPlanRecovery(lab: StoryRunner): Promise<Assessment | RecoveryError> {
+async function planRecoveryOrError(lab: StoryRunner): Promise<Assessment | RecoveryError> {
   try {
     return await planRecovery(recoveryTarget(lab));
   } catch (error) {
@@ -185,10 +185,10 @@ async function tryPlanRecovery(lab: StoryRunner): Promise<Assessment | RecoveryE
  * Retries until a recovery plan can be made, which is only after n1 has noticed that its peer
  * connections are dead.
  */
-async function untilPlanned(lab: StoryRunner): Promise<Assessment> {
+async function waitForRecoveryPlan(lab: StoryRunner): Promise<Assessment> {
   await lab.poll(
     "there is a plan",
-    async () => !((await tryPlanRecovery(lab)) instanceof RecoveryError),
+    async () => !((await planRecoveryOrError(lab)) instanceof RecoveryError),
   );
   return await planRecovery(recoveryTarget(lab));
 }

@@ -1,8 +1,8 @@
 import type { Story } from "../story-runner.ts";
 import {
-  addMemberChange,
+  createAddMemberChange,
   checkSameState,
-  leadersIn,
+  formatLeaderIds,
   nextLogIndex,
   startIdleCluster,
   outcomeOf,
@@ -11,7 +11,7 @@ import {
   LONG_TIMEOUT,
   untilStored,
   untilVoters,
-  votersAt,
+  votersSeenBy,
 } from "./shared-steps.ts";
 
 export const naiveChange: Story = {
@@ -32,15 +32,15 @@ export const naiveChange: Story = {
     lab.say(
       "We start with simulated nodes WITHOUT joint consensus. n1 leads {n1 n2 n3} and switches to five voters with a single entry. n2 and n3 are partitioned and never receive it.",
     );
-    await lab.show(afterSwitch, "simulated");
+    await lab.showLogs(afterSwitch, "simulated");
     lab.say(
       "n1 restarts, and both sides hold an election. n2 gets votes from 2 of the 3 old voters, and n1 from 3 of the 5 new. Clients write to both.",
     );
-    await lab.show(afterElections, "simulated");
+    await lab.showLogs(afterElections, "simulated");
     const [n1, n2] = afterElections;
     lab.check(
       "without the rule, there are two leaders in the same term",
-      leadersIn(afterElections) === "n1 n2" && n1?.currentTerm === n2?.currentTerm,
+      formatLeaderIds(afterElections) === "n1 n2" && n1?.currentTerm === n2?.currentTerm,
     );
     lab.check(
       "they have committed different entries at the same index",
@@ -58,13 +58,13 @@ export const naiveChange: Story = {
     lab.say(
       "Now the same steps WITH joint consensus. The entry lists both the old and the new voters, so n1 also needs 2 of the 3 old. (n1 has not heard from a leader since it restarted, so it does not know what is committed.)",
     );
-    await lab.show(withJointConsensus, "simulated");
+    await lab.showLogs(withJointConsensus, "simulated");
     // This story can be shown as text or as an animation. The next check mentions a client that the
     // animation does not draw, so the animation skips the check.
     await lab.skipToNextCaption();
     lab.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",
-      leadersIn(withJointConsensus) === "n2",
+      formatLeaderIds(withJointConsensus) === "n2",
     );
 
     lab.say(
@@ -72,17 +72,17 @@ export const naiveChange: Story = {
     );
     const client = await startIdleCluster(lab, { voters: 3, spares: 2 });
     for (const id of ["n4", "n5"]) {
-      const voters = `${votersAt(lab, "n1")} ${id}`;
+      const expectedVoters = `${votersSeenBy(lab, "n1")} ${id}`;
       await lab.caption(
         `Real nodes always use joint consensus. ${id} joins in three entries: one adds it without a vote, so that it can catch up. Then come C_old,new and C_new.`,
       );
-      await client.changeMembers(addMemberChange(lab, id, false));
-      await untilVoters(lab, "n1", voters);
+      await client.changeMembers(createAddMemberChange(lab, id, false));
+      await untilVoters(lab, "n1", expectedVoters);
     }
     lab.say(
       "n4 and n5 join one at a time. Each takes three entries: one adds it as a learner (a member without a vote), one is old+new, and one makes it a voter.",
     );
-    await lab.show();
+    await lab.showLogs();
     lab.check(
       "each new voter was added through an old+new entry",
       lab.node("n1").entries.filter(({ kind }) => kind === "joint").length === 2,
@@ -105,7 +105,7 @@ export const learner: Story = {
       "n4 joins as a learner: a member without a vote. We keep all entries from it for now, as if it needed a long time to catch up.",
     );
     const unblockReplication = await lab.gate("n1", { message: "AppendEntries", peer: "n4" });
-    await client.changeMembers(addMemberChange(lab, "n4", true));
+    await client.changeMembers(createAddMemberChange(lab, "n4", true));
     await lab.caption(
       "n3 crashes, and a client writes x=2. The learner does not count, so n1 and n2 are still a majority.",
     );
@@ -115,7 +115,7 @@ export const learner: Story = {
       (await outcomeOf(client.put("x", "2"))) === "done",
     );
     await lab.untilCaughtUp("n1", ["n2"]);
-    await lab.show();
+    await lab.showLogs();
     lab.say(
       "n3 restarts, n4 catches up, and we promote it. That takes three entries: the promotion request, the joint configuration (old+new), and the new configuration.",
     );
@@ -127,10 +127,10 @@ export const learner: Story = {
       "Only now do we give n4 a vote. That takes three entries: the request, C_old,new and C_new.",
     );
     await client.changeMembers({ kind: "promote", id: "n4" });
-    await lab.quote("n1", "promoted");
+    await lab.quoteNodeEvent("n1", "promoted");
     await untilVoters(lab, "n1", "n1 n2 n3 n4");
-    await lab.show();
-    lab.check("n4 knows that it is a voter", votersAt(lab, "n4") === "n1 n2 n3 n4");
+    await lab.showLogs();
+    lab.check("n4 knows that it is a voter", votersSeenBy(lab, "n4") === "n1 n2 n3 n4");
     checkSameState(lab);
   },
 };
@@ -143,9 +143,9 @@ export const removeLeader: Story = {
   read: "Raft §6, and §4.2.2 of the dissertation",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 3 });
-    const index = (await nextLogIndex(lab)) + 1;
+    const newConfigIndex = (await nextLogIndex(lab)) + 1;
     lab.say(
-      `We remove n1. It commits the joint configuration (old+new), then appends the new configuration {n2 n3} as entry ${index}. We keep that entry from reaching n3.`,
+      `We remove n1. It commits the joint configuration (old+new), then appends the new configuration {n2 n3} as entry ${newConfigIndex}. We keep that entry from reaching n3.`,
     );
     await lab.caption(
       "We remove n1. It commits C_old,new, and appends C_new {n2 n3}, which we keep from n3. n1 still leads, but no longer counts its own copy.",
@@ -153,20 +153,20 @@ export const removeLeader: Story = {
     const unblockReplication = await lab.gate("n1", {
       message: "AppendEntries",
       peer: "n3",
-      index,
+      index: newConfigIndex,
     });
     // Not awaited: the request resolves only once the new configuration is committed.
     void outcomeOf(client.changeMembers({ kind: "remove", id: "n1" }, LONG_TIMEOUT));
-    await untilStored(lab, index, "n1", "n2");
+    await untilStored(lab, newConfigIndex, "n1", "n2");
     lab.check(
       "n1 is still leader, although it is no longer a voter",
-      leadersIn(lab.nodes) === "n1" && votersAt(lab, "n1") === "n2 n3",
+      formatLeaderIds(lab.nodes) === "n1" && votersSeenBy(lab, "n1") === "n2 n3",
     );
     lab.check(
-      `n1 and n2 have entry ${index}, yet it is not committed: n1 does not count itself`,
-      lab.node("n1").commitIndex < index,
+      `n1 and n2 have entry ${newConfigIndex}, yet it is not committed: n1 does not count itself`,
+      lab.node("n1").commitIndex < newConfigIndex,
     );
-    await lab.show();
+    await lab.showLogs();
     lab.say(
       "n3 receives the entry. n1 commits it, and tells a fully caught-up follower to start an election immediately.",
     );
@@ -175,12 +175,12 @@ export const removeLeader: Story = {
     );
     await lab.letCampaign("n2");
     await unblockReplication();
-    await lab.quote("n1", "retired");
-    await lab.until("n2 or n3 is elected", () => ["n2", "n3"].includes(leadersIn(lab.nodes)));
-    const successor = leadersIn(lab.nodes);
-    await lab.quote(successor, "electionWon");
+    await lab.quoteNodeEvent("n1", "retired");
+    await lab.until("n2 or n3 is elected", () => ["n2", "n3"].includes(formatLeaderIds(lab.nodes)));
+    const successor = formatLeaderIds(lab.nodes);
+    await lab.quoteNodeEvent(successor, "electionWon");
     await lab.untilCaughtUp(successor);
-    await lab.show();
+    await lab.showLogs();
     lab.check("x is still 1", (await readX(lab, successor)) === "1");
   },
 };
@@ -203,10 +203,10 @@ export const removedServer: Story = {
     await lab.cutOff("n4");
     await lab.letCampaign("n4");
     await client.changeMembers({ kind: "remove", id: "n4" });
-    await lab.quote("n4", "roleChanged", `pre-votes for term ${term + 1}`);
+    await lab.quoteNodeEvent("n4", "roleChanged", `pre-votes for term ${term + 1}`);
     await untilVoters(lab, "n1", "n1 n2 n3");
-    lab.check("n4 still considers itself a voter", votersAt(lab, "n4") === "n1 n2 n3 n4");
-    await lab.show();
+    lab.check("n4 still considers itself a voter", votersSeenBy(lab, "n4") === "n1 n2 n3 n4");
+    await lab.showLogs();
     lab.say(
       "The partition heals. No node votes for n4. n1 sends it the entries that it missed, and n4 learns that it was removed.",
     );
@@ -214,15 +214,16 @@ export const removedServer: Story = {
       "The network heals. Nobody votes for n4. n1 sends it the entries that it has missed, and n4 learns that it was removed.",
     );
     await lab.cutOff();
-    await lab.quote("n4", "retired");
+    await lab.quoteNodeEvent("n4", "retired");
     lab.say("A client writes x=2.");
     await lab.caption("n1 has led all along. A client writes x=2.");
     await client.put("x", "2");
     await lab.untilCaughtUp("n1");
-    await lab.show();
+    await lab.showLogs();
     lab.check(
       `the cluster was not disrupted: n1 is still leader in term ${term}, and has committed x=2`,
-      leadersIn(lab.nodes) === "n1" && lab.nodes.every(({ currentTerm }) => currentTerm === term),
+      formatLeaderIds(lab.nodes) === "n1" &&
+        lab.nodes.every(({ currentTerm }) => currentTerm === term),
     );
   },
 };

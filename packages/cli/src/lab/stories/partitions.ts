@@ -4,7 +4,7 @@ import {
   transferLeadership,
   logHasPut,
   SHORT_TIMEOUT,
-  leadersIn,
+  formatLeaderIds,
   startIdleCluster,
   outcomeOf,
   readX,
@@ -50,13 +50,13 @@ async function electAndHeal(lab: StoryRunner): Promise<void> {
   const n1 = lab.node("n1");
   lab.check(
     "split brain: n1 and n3 both believe they are leader, in different terms",
-    leadersIn(lab.nodes) === "n1 n3" && n1.currentTerm < lab.node("n3").currentTerm,
+    formatLeaderIds(lab.nodes) === "n1 n3" && n1.currentTerm < lab.node("n3").currentTerm,
   );
   lab.check(
     "only n3 can commit: n1 has not applied x=old",
     (await readX(lab, "n1", "stale")) !== "old",
   );
-  await lab.show();
+  await lab.showLogs();
 
   lab.say(
     "The partition heals. n1 sees the higher term and steps down, and n1 and n2 adopt n3's log.",
@@ -65,10 +65,10 @@ async function electAndHeal(lab: StoryRunner): Promise<void> {
     "The network heals. n1 sees the higher term and steps down. n3's entries overwrite x=old, which was never committed or acknowledged.",
   );
   await lab.cutOff();
-  await lab.quote("n1", "steppedDown");
-  await lab.quote("n1", "entriesTruncated");
+  await lab.quoteNodeEvent("n1", "steppedDown");
+  await lab.quoteNodeEvent("n1", "entriesTruncated");
   await lab.untilCaughtUp("n3");
-  await lab.show();
+  await lab.showLogs();
   lab.check(
     "the logs are repaired: x=new is in every log, and x=old in none",
     lab.nodes.every((node) => logHasPut(node, "x=new") && !logHasPut(node, "x=old")),
@@ -84,9 +84,9 @@ export const splitBrain: Story = {
   read: "Raft §5.1 and §5.3",
   async play(lab) {
     await startIdleCluster(lab, { voters: 5, longTimeoutNode: "n1" });
-    await lab.show();
+    await lab.showLogs();
     await partitionLeaderIntoMinority(lab);
-    await lab.show();
+    await lab.showLogs();
     await electAndHeal(lab);
   },
 };
@@ -100,7 +100,7 @@ export const tour: Story = {
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 5, longTimeoutNode: "n1" }, "n5");
     lab.say("The leader appends each write to its log and replicates it to the followers.");
-    await lab.show();
+    await lab.showLogs();
     lab.say(
       "We kill the leader with kill -9. n4 notices, and asks the other nodes for their votes.",
     );
@@ -110,7 +110,7 @@ export const tour: Story = {
     await client.put("x", "2");
     lab.say("The client finds the new leader automatically and writes x=2.");
     await lab.untilCaughtUp("n4");
-    await lab.show();
+    await lab.showLogs();
     lab.say("n5 restarts and catches up. We transfer leadership to n1, which starts a new term.");
     await lab.start("n5");
     await transferLeadership(lab, "n4", "n1");
@@ -141,8 +141,8 @@ export const staleRead: Story = {
     await lab.caption("n2 commits x=2. n1 still believes that it leads, and that x is 1.");
     await lab.client("n2").put("x", "2");
     await lab.untilCaughtUp("n2", ["n3"]);
-    lab.check("n1 does not know that it was deposed", leadersIn(lab.nodes) === "n1 n2");
-    await lab.show();
+    lab.check("n1 does not know that it was deposed", formatLeaderIds(lab.nodes) === "n1 n2");
+    await lab.showLogs();
     lab.say(
       "A new client reads x from n1. Reads are linearizable by default: they must reflect every write that was acknowledged before they started.",
     );
@@ -165,7 +165,7 @@ export const staleRead: Story = {
     await lab.caption("The network heals. n1 sees the higher term, steps down, and receives x=2.");
     await lab.cutOff();
     await lab.untilCaughtUp("n2");
-    await lab.show();
+    await lab.showLogs();
     await lab.caption(
       "The client reads from n1 again. As a follower, n1 asks the leader how far the log is committed, and answers once it has applied that much.",
       { showsReads: true },
@@ -190,7 +190,7 @@ export const evenCluster: Story = {
     );
     await lab.cutOff("n1");
     await lab.letCampaign("n2");
-    await lab.quote("n1", "steppedDown");
+    await lab.quoteNodeEvent("n1", "steppedDown");
     await lab.until("both nodes request pre-votes", () =>
       lab.nodes.every(({ role }) => role === "preCandidate"),
     );
@@ -198,7 +198,7 @@ export const evenCluster: Story = {
       "each node has 1 of the 2 votes that it needs, so neither is leader",
       lab.nodes.every(({ votesGranted }) => votesGranted === 1),
     );
-    await lab.show();
+    await lab.showLogs();
     lab.say("The link recovers.");
     await lab.caption(
       "The link recovers. With both votes, n1 wins the pre-vote, and then the election.",
@@ -207,7 +207,7 @@ export const evenCluster: Story = {
     await lab.cutOff();
     await winElection(lab, "n1");
     await lab.untilCaughtUp("n1");
-    await lab.show();
+    await lab.showLogs();
     lab.check("x is still 1", (await readX(lab, "n2")) === "1");
     lab.say(
       "How many failures does a cluster tolerate? With 1 or 2 nodes, none. With 3 or 4, one. With 5 or 6, two. With 7, three.",
@@ -228,9 +228,9 @@ export const minority: Story = {
       "We kill n2 and n3. n1 no longer hears from a majority, and gives up leading.",
     );
     for (const id of ["n2", "n3"]) await lab.kill(id);
-    await lab.quote("n1", "steppedDown");
+    await lab.quoteNodeEvent("n1", "steppedDown");
     await lab.refresh();
-    await lab.show();
+    await lab.showLogs();
     lab.say("A client asks n1 to write x=2, and then to read x.");
     await lab.caption(
       "A client asks n1 to write x=2, and then to read x. n1 refuses both: for all it knows, the other two are running, and have changed x without it.",
@@ -257,6 +257,6 @@ export const minority: Story = {
     await winElection(lab, "n1");
     lab.check("the write x=2 now succeeds", (await outcomeOf(client.put("x", "2"))) === "done");
     await lab.untilCaughtUp("n1");
-    await lab.show();
+    await lab.showLogs();
   },
 };

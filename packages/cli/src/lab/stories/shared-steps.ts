@@ -74,13 +74,15 @@ export function outcomeOf(request: Promise<unknown>): Promise<string> {
 
 /** Makes n1 append a write that it cannot commit. The client then gives up without retrying. */
 export async function writeWithoutCommit(lab: StoryRunner, value: string): Promise<void> {
-  const giveUp = new AbortController();
-  const outcome = outcomeOf(lab.client("n1", false).put("x", value, { signal: giveUp.signal }));
+  const abortController = new AbortController();
+  const outcome = outcomeOf(
+    lab.client("n1", false).put("x", value, { signal: abortController.signal }),
+  );
   await lab.until("n1 has stored the write", () => {
     const n1 = lab.node("n1");
     return logHasPut(n1, `x=${value}`) && n1.durableIndex === n1.lastLogIndex;
   });
-  giveUp.abort();
+  abortController.abort();
   lab.check(
     `the write x=${value} was never acknowledged: its client does not know the outcome`,
     (await outcome) === "unknown",
@@ -98,7 +100,7 @@ export function termAt(
   return node?.entries.find((entry) => entry.index === index)?.term;
 }
 
-export function leadersIn(nodes: readonly Pick<NodeLogView, "role" | "nodeId">[]): string {
+export function formatLeaderIds(nodes: readonly Pick<NodeLogView, "role" | "nodeId">[]): string {
   return nodes
     .filter(({ role }) => role === "leader")
     .map(({ nodeId }) => nodeId)
@@ -106,7 +108,7 @@ export function leadersIn(nodes: readonly Pick<NodeLogView, "role" | "nodeId">[]
 }
 
 /** The voters in the configuration that node `id` has, separated by spaces. */
-export function votersAt(lab: StoryRunner, id: NodeId): string {
+export function votersSeenBy(lab: StoryRunner, id: NodeId): string {
   return lab
     .node(id)
     .members.filter(({ voter }) => voter)
@@ -158,24 +160,28 @@ export async function loseElection(
   lab.say(
     `${id} times out and asks the others whether they would vote for it (a pre-vote). Each compares its own last entry with that of ${id}, shown as index@term.`,
   );
-  lab.explain(UP_TO_DATE_DEFINITION);
-  for (const voter of voters) await lab.quote(voter, "voteRefused", "its log ends");
+  lab.addLegend(UP_TO_DATE_DEFINITION);
+  for (const voter of voters) await lab.quoteNodeEvent(voter, "voteRefused", "its log ends");
   await lab.gate(id, { message: "PreVote" });
   await lab.refresh();
   lab.check(
     `${id} is not elected: too many voters have a more up-to-date log`,
-    leadersIn(lab.nodes) === "",
+    formatLeaderIds(lab.nodes) === "",
   );
 }
 
 export async function winElection(lab: StoryRunner, id: NodeId): Promise<void> {
   await lab.elect(id);
-  await lab.quote(id, "electionWon");
+  await lab.quoteNodeEvent(id, "electionWon");
   lab.say(`${id} wins: its log is at least as up to date as that of every node that voted for it.`);
-  lab.explain(UP_TO_DATE_DEFINITION);
+  lab.addLegend(UP_TO_DATE_DEFINITION);
 }
 
-export function addMemberChange(lab: StoryRunner, id: NodeId, asLearner: boolean): MembersChange {
+export function createAddMemberChange(
+  lab: StoryRunner,
+  id: NodeId,
+  asLearner: boolean,
+): MembersChange {
   return { kind: "add", id, address: lab.daemons.addressOf(id), asLearner };
 }
 
@@ -183,7 +189,7 @@ export function addMemberChange(lab: StoryRunner, id: NodeId, asLearner: boolean
  * Waits until `leader` has exactly these voters and the running members have applied that change.
  */
 export async function untilVoters(lab: StoryRunner, leader: NodeId, voters: string): Promise<void> {
-  await lab.until(`the voters are ${voters}`, () => votersAt(lab, leader) === voters);
+  await lab.until(`the voters are ${voters}`, () => votersSeenBy(lab, leader) === voters);
   await lab.untilCaughtUp(leader);
 }
 

@@ -2,7 +2,7 @@ import { type NodeId, SLOW } from "@quorate/wire";
 import type { ObservedNode } from "../lab-cluster.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
 import { tour } from "./partitions.ts";
-import { logHasPut, leadersIn, outcomeOf } from "./shared-steps.ts";
+import { logHasPut, formatLeaderIds, outcomeOf } from "./shared-steps.ts";
 
 /**
  * The animated version of the tour, for a terminal. Its nodes run in slow mode, and their elections
@@ -12,7 +12,7 @@ export const slowTour: Story = {
   ...tour,
   async play(lab) {
     await lab.begin({ voters: 5, isSlow: true });
-    await firstWrite(lab);
+    await electionAndFirstWrite(lab);
     await failover(lab);
     await splitBrain(lab);
   },
@@ -26,16 +26,18 @@ export const slowTour: Story = {
 export function thingsToTry(ids: readonly NodeId[], leader: NodeId): string[] {
   // For the split vote, pick two followers that are adjacent in the node list. One key press then
   // moves the selection from the first to the second.
-  const candidates = ids.indexOf(leader) < 2 ? ids.slice(-2) : ids.slice(0, 2);
-  const [first, second] = ids.filter((id) => id !== leader && !candidates.includes(id));
+  const splitVoteCandidates = ids.indexOf(leader) < 2 ? ids.slice(-2) : ids.slice(0, 2);
+  const [firstToKill, secondToKill] = ids.filter(
+    (id) => id !== leader && !splitVoteCandidates.includes(id),
+  );
   return [
-    `1. Kill ${first} (x), then write (w): a majority still commits.`,
-    `2. Kill ${second} too. Time out ${candidates.join(" and ")} at once (o ↓ o): a split vote.`,
-    `3. Kill all but one follower. Start ${first} (r). Repeat o: its old log loses.`,
+    `1. Kill ${firstToKill} (x), then write (w): a majority still commits.`,
+    `2. Kill ${secondToKill} too. Time out ${splitVoteCandidates.join(" and ")} at once (o ↓ o): a split vote.`,
+    `3. Kill all but one follower. Start ${firstToKill} (r). Repeat o: its old log loses.`,
   ];
 }
 
-async function firstWrite(lab: StoryRunner): Promise<void> {
+async function electionAndFirstWrite(lab: StoryRunner): Promise<void> {
   await lab.caption(
     "Five real processes, slowed down. Each waits for a random time. The first to time out starts a new term, and needs 3 of the 5 votes to become the leader.",
     { title: "Tour 1/6: An election" },
@@ -68,7 +70,7 @@ async function failover(lab: StoryRunner): Promise<void> {
     { title: "Tour 4/6: Catching up" },
   );
   await write(lab, daemons.runningIds, "2");
-  await lab.show();
+  await lab.showLogs();
   await lab.start(oldLeader);
 }
 
@@ -83,18 +85,18 @@ async function splitBrain(lab: StoryRunner): Promise<void> {
   await lab.cutOff(oldLeader, minorityFollower);
   // The put of x=3 is aborted below. Otherwise its client would retry at the next leader, and x=3
   // would be committed after all.
-  const giveUp = new AbortController();
+  const writeAbort = new AbortController();
   const abandonedWrite = outcomeOf(
-    lab.client(oldLeader, false).put("x", "3", { signal: giveUp.signal }),
+    lab.client(oldLeader, false).put("x", "3", { signal: writeAbort.signal }),
   );
-  const hasWrite = (): boolean => logHasPut(lab.node(oldLeader), "x=3");
+  const oldLeaderHasWrite = (): boolean => logHasPut(lab.node(oldLeader), "x=3");
   await lab.until(
     `${oldLeader} has x=3`,
-    () => hasWrite() || lab.node(oldLeader).leaderId !== oldLeader,
+    () => oldLeaderHasWrite() || lab.node(oldLeader).leaderId !== oldLeader,
   );
-  giveUp.abort();
+  writeAbort.abort();
   await abandonedWrite;
-  if (!hasWrite()) {
+  if (!oldLeaderHasWrite()) {
     // The old leader stopped accepting writes before x=3 arrived. That can happen on a busy
     // machine, or if the user suspends the tour with Ctrl-Z. Start over.
     await lab.cutOff();
@@ -120,14 +122,14 @@ async function splitBrain(lab: StoryRunner): Promise<void> {
 /** Waits until one of `ids` is the leader, and all of them have applied its whole log. */
 async function untilStableLeader(lab: StoryRunner, ids: readonly NodeId[]): Promise<NodeId> {
   const nodes = (): ObservedNode[] => ids.map((id) => lab.node(id));
-  const leadsAll = ({ role, nodeId, lastLogIndex }: ObservedNode): boolean =>
+  const isStableLeader = ({ role, nodeId, lastLogIndex }: ObservedNode): boolean =>
     role === "leader" &&
     nodes().every((one) => one.leaderId === nodeId && one.lastApplied === lastLogIndex);
-  await lab.until("a leader is elected", () => leadersIn(nodes()) !== "");
+  await lab.until("a leader is elected", () => formatLeaderIds(nodes()) !== "");
   // The viewer can watch the election while the logs catch up.
-  await lab.show();
-  await lab.until("the nodes follow one leader", () => nodes().some(leadsAll));
-  return leadersIn(nodes());
+  await lab.showLogs();
+  await lab.until("the nodes follow one leader", () => nodes().some(isStableLeader));
+  return formatLeaderIds(nodes());
 }
 
 /** Writes x without a client session, so that the write adds exactly one log entry. */

@@ -1,11 +1,11 @@
 import type { QuorateClient } from "@quorate/client/lib";
 
 import type { StoryRunner, Story } from "../story-runner.ts";
-import { checkSameState, startIdleCluster, readX, votersAt } from "./shared-steps.ts";
+import { checkSameState, startIdleCluster, readX, votersSeenBy } from "./shared-steps.ts";
 
-const SHORT_LOG_FLAGS = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
+const FREQUENT_SNAPSHOT_FLAGS = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
 const FILLER_VALUE = "abcdefghij".repeat(400);
-const CHUNK_BYTES = 256 * 1024;
+const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 
 /** Writes new keys until `isEnough` returns true. */
 async function writeKeysUntil(
@@ -29,8 +29,8 @@ export const compaction: Story = {
   rule: "Each node snapshots its applied state independently. The snapshot records the index and term of its last entry, and the configuration, so that the log can continue from there.",
   read: "Raft §7 and Figure 12",
   async play(lab) {
-    const client = await startIdleCluster(lab, { voters: 3, flags: SHORT_LOG_FLAGS });
-    await lab.show();
+    const client = await startIdleCluster(lab, { voters: 3, flags: FREQUENT_SNAPSHOT_FLAGS });
+    await lab.showLogs();
     lab.say(
       "A log cannot grow forever. After every 32 KiB of log, these nodes save all keys and values in a snapshot, and discard all but the last two entries that it covers. We write more keys. A snapshot is identified by its last entry, as index@term.",
     );
@@ -48,18 +48,18 @@ export const compaction: Story = {
     await writeKeysUntil(lab, client, () =>
       lab.nodes.every(({ firstLogIndex }) => firstLogIndex > 8),
     );
-    for (const id of lab.daemons.ids) await lab.quote(id, "snapshotTaken");
+    for (const id of lab.daemons.ids) await lab.quoteNodeEvent(id, "snapshotTaken");
     await lab.caption(
       "We skip ahead, past many writes. Each node has saved its keys and values in a snapshot, and has discarded most of the entries that it stands for. x=1 is now only in the snapshots.",
     );
     lab.say(
       `n1's log now starts at entry ${lab.node("n1").firstLogIndex}. The entry for x=1 is no longer in any log.`,
     );
-    await lab.show();
+    await lab.showLogs();
     const firstSnapshotIndex = lab.node("n3").snapshotIndex;
     lab.say("We keep writing, and a newer snapshot replaces the old one.");
     await writeKeysUntil(lab, client, () => lab.node("n3").snapshotIndex > firstSnapshotIndex);
-    await lab.quote("n3", "snapshotTaken");
+    await lab.quoteNodeEvent("n3", "snapshotTaken");
     await lab.caption(
       "After more writes, a newer snapshot has replaced the old one. We kill n3. It restarts from its snapshot and the entries after it.",
     );
@@ -67,10 +67,10 @@ export const compaction: Story = {
     await lab.kill("n3");
     await lab.start("n3");
     await lab.untilCaughtUp("n1");
-    await lab.show();
+    await lab.showLogs();
     lab.check(
       "n3 has recovered both x=1 and the configuration",
-      (await readX(lab, "n3", "stale")) === "1" && votersAt(lab, "n3") === "n1 n2 n3",
+      (await readX(lab, "n3", "stale")) === "1" && votersSeenBy(lab, "n3") === "n1 n2 n3",
     );
     checkSameState(lab);
   },
@@ -85,7 +85,7 @@ export const farBehind: Story = {
   async play(lab) {
     const client = await startIdleCluster(lab, {
       voters: 3,
-      flags: SHORT_LOG_FLAGS,
+      flags: FREQUENT_SNAPSHOT_FLAGS,
       preVotes: "hidden",
     });
     lab.say(
@@ -93,7 +93,11 @@ export const farBehind: Story = {
     );
     await lab.caption("We kill n3. The other two are a majority, and go on accepting writes.");
     await lab.kill("n3");
-    await writeKeysUntil(lab, client, () => lab.node("n1").snapshotBytes > 2 * CHUNK_BYTES);
+    await writeKeysUntil(
+      lab,
+      client,
+      () => lab.node("n1").snapshotBytes > 2 * SNAPSHOT_CHUNK_BYTES,
+    );
     const neededIndex = lab.node("n3").lastLogIndex + 1;
     const { firstLogIndex } = lab.node("n1");
     await lab.caption(
@@ -103,7 +107,7 @@ export const farBehind: Story = {
       `n3 needs entry ${neededIndex}, but the leader's log starts at ${firstLogIndex}`,
       neededIndex < firstLogIndex,
     );
-    await lab.show();
+    await lab.showLogs();
     lab.say(
       "n3 restarts. n1 no longer has the entries, so it sends its snapshot, in chunks of at most 256 KiB. A snapshot is identified by its last entry, as index@term.",
     );
@@ -111,15 +115,15 @@ export const farBehind: Story = {
       "n3 restarts. n1 cannot send the missing entries, so it sends its snapshot, in chunks. n3 replaces its log and its keys with it.",
     );
     await lab.start("n3");
-    await lab.quote("n1", "snapshotSending");
-    await lab.quote("n3", "snapshotInstalled");
+    await lab.quoteNodeEvent("n1", "snapshotSending");
+    await lab.quoteNodeEvent("n3", "snapshotInstalled");
     await lab.caption("n3 has caught up. Later entries, such as x=2, reach it in the usual way.");
     await client.put("x", "2");
     await lab.untilCaughtUp("n1");
     lab.say(
       `The snapshot gives n3 everything up to entry ${lab.node("n3").snapshotIndex}. Later entries, such as x=2, are replicated as usual.`,
     );
-    await lab.show();
+    await lab.showLogs();
     lab.check(
       "n3 has replaced its old log with the snapshot",
       lab.node("n3").firstLogIndex > neededIndex,

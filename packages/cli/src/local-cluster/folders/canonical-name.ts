@@ -2,7 +2,7 @@ import { lstatSync, realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 import { CommandError } from "../../shell/errors.ts";
-import { systemCode } from "../../shell/file-failure.ts";
+import { systemErrorCode } from "../../shell/file-failure.ts";
 import { readStoredCluster } from "./stored-cluster.ts";
 
 /**
@@ -26,7 +26,7 @@ export function canonicalName(stateRoot: string, name: string): string {
     return isRecordedPathSameTarget ? basename(recordedPath) : name;
   } catch (error) {
     // The error is reported when the cluster is opened.
-    if (error instanceof CommandError || systemCode(error) !== null) return name;
+    if (error instanceof CommandError || systemErrorCode(error) !== null) return name;
     throw error;
   }
 }

@@ -4,10 +4,14 @@ import { isIdentifier } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
 import { type ClusterLocation, locateCluster, folderFingerprint } from "./cluster-location.ts";
-import { readDescription } from "./rebuild-description.ts";
+import { readOrRebuildClusterFile } from "./rebuild-description.ts";
 import { makePrivateDirectory, replaceFile } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
-import { FORMAT_VERSION, RESTORING_FORMAT, SECURE_FORMAT } from "./stored-cluster.ts";
+import {
+  FORMAT_VERSION,
+  RESTORING_FORMAT_VERSION,
+  SECURE_FORMAT_VERSION,
+} from "./stored-cluster.ts";
 
 export type { ClusterFile, LocalNode };
 
@@ -19,7 +23,7 @@ export interface FoundCluster {
 
 /** Finds a cluster by name. Returns null if it does not exist. */
 export function findCluster(stateRoot: string, name: string): FoundCluster | null {
-  const stored = readDescription(join(stateRoot, name), name);
+  const stored = readOrRebuildClusterFile(join(stateRoot, name), name);
   if (stored === null) return null;
   const { home: _home, ...file } = stored;
   const { directory, location } = locateCluster(stateRoot, stored);
@@ -43,8 +47,8 @@ export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void 
   makePrivateDirectory(folder);
   const { name: _name, ...fields } = cluster;
   const home = { path: folder, mark: folderFingerprint(folder) ?? "" };
-  const baseFormat = cluster.secure === true ? SECURE_FORMAT : FORMAT_VERSION;
-  const formatVersion = cluster.restoreFrom === undefined ? baseFormat : RESTORING_FORMAT;
+  const baseFormat = cluster.secure === true ? SECURE_FORMAT_VERSION : FORMAT_VERSION;
+  const formatVersion = cluster.restoreFrom === undefined ? baseFormat : RESTORING_FORMAT_VERSION;
   replaceFile(
     join(folder, "cluster.json"),
     `${JSON.stringify({ formatVersion, ...fields, home }, null, 2)}\n`,

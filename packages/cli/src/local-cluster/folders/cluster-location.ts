@@ -4,8 +4,8 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import type { ClusterId } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
-import { withFileErrorsOrNull, systemCode } from "../../shell/file-failure.ts";
-import { readDescription } from "./rebuild-description.ts";
+import { withFileErrorsOrNull, systemErrorCode } from "../../shell/file-failure.ts";
+import { readOrRebuildClusterFile } from "./rebuild-description.ts";
 import type { StoredCluster } from "./stored-cluster.ts";
 
 /**
@@ -29,7 +29,7 @@ export interface ClusterLocation {
 }
 
 /** The location of a cluster that is being created. */
-export const NEW_LOCATION: ClusterLocation = {
+export const NEW_CLUSTER_LOCATION: ClusterLocation = {
   kind: "own",
   original: null,
   isDataInClusterFolder: true,
@@ -42,7 +42,7 @@ interface Candidate {
   readonly folder: string;
   readonly stored: StoredCluster;
   /** The path of the cluster's folder when its `cluster.json` was written. */
-  readonly home: string;
+  readonly recordedPath: string;
 }
 
 /**
@@ -60,7 +60,7 @@ export function isSameFolder(one: string, other: string): boolean {
     const [left, right] = [statSync(one), statSync(other)];
     return left.dev === right.dev && left.ino === right.ino;
   } catch (error) {
-    if (systemCode(error) === null) throw error;
+    if (systemErrorCode(error) === null) throw error;
     return false;
   }
 }
@@ -70,7 +70,7 @@ function isAccessible(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined;
   } catch (error) {
-    if (systemCode(error) === null) throw error;
+    if (systemErrorCode(error) === null) throw error;
     return false;
   }
 }
@@ -81,7 +81,7 @@ export function originalName(stored: StoredCluster): string {
 }
 
 /** Whether the folder has that cluster's `cluster.json`, and not just its nodes. */
-function existsAsCluster(folder: string, clusterId: ClusterId): boolean {
+function hasClusterFile(folder: string, clusterId: ClusterId): boolean {
   return (
     isAccessible(join(folder, "cluster.json")) && storedClusterAt(folder)?.clusterId === clusterId
   );
@@ -91,10 +91,10 @@ function existsAsCluster(folder: string, clusterId: ClusterId): boolean {
  * Infers whether the nodes' data was inside the cluster's folder. Needed for a `cluster.json` of
  * release 0.1, which does not record the folder's path.
  */
-function wasDataInside(folder: string, stored: StoredCluster): boolean {
+function inferDataInClusterFolder(folder: string, stored: StoredCluster): boolean {
   const { directory } = stored;
   if (resolve(directory) === folder || isAccessible(join(folder, "nodes"))) return true;
-  if (existsAsCluster(directory, stored.clusterId)) return true;
+  if (hasClusterFile(directory, stored.clusterId)) return true;
   const isInStateRoot = basename(dirname(directory)) === "quorate";
   return isInStateRoot && basename(directory) === originalName(stored) && !isAccessible(directory);
 }
@@ -102,7 +102,7 @@ function wasDataInside(folder: string, stored: StoredCluster): boolean {
 /** Returns null if there is no cluster, and `unknown` if the folder cannot be read. */
 function tryReadStoredCluster(folder: string): StoredCluster | "unknown" | null {
   try {
-    return readDescription(folder, basename(folder));
+    return readOrRebuildClusterFile(folder, basename(folder));
   } catch (error) {
     if (error instanceof CommandError) return "unknown";
     throw error;
@@ -115,17 +115,17 @@ function storedClusterAt(folder: string): StoredCluster | null {
   return found === "unknown" ? null : found;
 }
 
-function isDataInside(folder: string, stored: StoredCluster): boolean {
+function keepsDataInClusterFolder(folder: string, stored: StoredCluster): boolean {
   return stored.home === null
-    ? wasDataInside(folder, stored)
+    ? inferDataInClusterFolder(folder, stored)
     : stored.home.path === stored.directory;
 }
 
 function createCandidate(stateRoot: string, folder: string, stored: StoredCluster): Candidate {
-  const inferredPath = isDataInside(folder, stored)
+  const inferredPath = keepsDataInClusterFolder(folder, stored)
     ? resolve(stored.directory)
     : join(stateRoot, originalName(stored));
-  return { folder, stored, home: stored.home?.path ?? inferredPath };
+  return { folder, stored, recordedPath: stored.home?.path ?? inferredPath };
 }
 
 /**
@@ -145,12 +145,13 @@ function findSiblings(stateRoot: string, self: Candidate): Candidate[] {
 
 /** Picks the original by the strongest available evidence. Null if there is none. */
 function pickOriginal(candidates: readonly Candidate[]): Candidate | null {
-  const isAtRecordedPath = ({ folder, home }: Candidate): boolean => isSameFolder(folder, home);
-  const wasRenamed = ({ folder, stored }: Candidate): boolean =>
+  const isAtRecordedPath = ({ folder, recordedPath }: Candidate): boolean =>
+    isSameFolder(folder, recordedPath);
+  const hasRecordedFingerprint = ({ folder, stored }: Candidate): boolean =>
     stored.home !== null && stored.home.mark === folderFingerprint(folder);
-  const hasRecordedName = ({ folder, home }: Candidate): boolean =>
-    basename(folder) === basename(home);
-  for (const isOriginal of [isAtRecordedPath, wasRenamed, hasRecordedName]) {
+  const hasRecordedName = ({ folder, recordedPath }: Candidate): boolean =>
+    basename(folder) === basename(recordedPath);
+  for (const isOriginal of [isAtRecordedPath, hasRecordedFingerprint, hasRecordedName]) {
     const found = candidates.find((candidate) => isOriginal(candidate));
     if (found !== undefined) return found;
   }
@@ -160,33 +161,35 @@ function pickOriginal(candidates: readonly Candidate[]): Candidate | null {
 type Classification = Pick<ClusterLocation, "kind" | "original" | "isRecordedPathChecked">;
 
 function classify(stateRoot: string, self: Candidate): Classification {
-  const own: Classification = { kind: "own", original: null, isRecordedPathChecked: true };
-  if (isSameFolder(self.folder, self.home)) return own;
-  const clusterAtRecordedPath = tryReadStoredCluster(self.home);
+  const asOriginal: Classification = { kind: "own", original: null, isRecordedPathChecked: true };
+  if (isSameFolder(self.folder, self.recordedPath)) return asOriginal;
+  const clusterAtRecordedPath = tryReadStoredCluster(self.recordedPath);
   if (
     clusterAtRecordedPath !== "unknown" &&
     clusterAtRecordedPath?.clusterId === self.stored.clusterId
   ) {
-    return { ...own, kind: "copy", original: self.home };
+    return { ...asOriginal, kind: "copy", original: self.recordedPath };
   }
   const siblings = findSiblings(stateRoot, self);
-  const [first] = siblings;
-  if (first === undefined) {
-    return { ...own, isRecordedPathChecked: clusterAtRecordedPath !== "unknown" };
+  const [firstSibling] = siblings;
+  if (firstSibling === undefined) {
+    return { ...asOriginal, isRecordedPathChecked: clusterAtRecordedPath !== "unknown" };
   }
   const original = pickOriginal([self, ...siblings]);
-  if (original === null) return { ...own, kind: "unclear", original: first.folder };
-  return original === self ? own : { ...own, kind: "copy", original: original.folder };
+  if (original === null) return { ...asOriginal, kind: "unclear", original: firstSibling.folder };
+  return original === self
+    ? asOriginal
+    : { ...asOriginal, kind: "copy", original: original.folder };
 }
 
 /**
  * Locates data placed by `up --dir`: at the recorded path, or moved along with the cluster's
  * folder.
  */
-function locateExternalData({ folder, stored, home }: Candidate): string {
-  const moved = resolve(folder, relative(home, stored.directory));
+function locateExternalData({ folder, stored, recordedPath }: Candidate): string {
+  const movedPath = resolve(folder, relative(recordedPath, stored.directory));
   const isAtRecordedPath = isAccessible(join(stored.directory, "nodes"));
-  return !isAtRecordedPath && isAccessible(join(moved, "nodes")) ? moved : stored.directory;
+  return !isAtRecordedPath && isAccessible(join(movedPath, "nodes")) ? movedPath : stored.directory;
 }
 
 /** Determines where a cluster's data is now, and whether this folder is the original. */
@@ -196,7 +199,7 @@ export function locateCluster(
 ): { readonly directory: string; readonly location: ClusterLocation } {
   const folder = join(stateRoot, stored.name);
   const self = createCandidate(stateRoot, folder, stored);
-  const isDataInClusterFolder = isDataInside(folder, stored);
+  const isDataInClusterFolder = keepsDataInClusterFolder(folder, stored);
   const directory = isDataInClusterFolder ? folder : locateExternalData(self);
   const isRecorded = directory === stored.directory && stored.home?.path === folder;
   return {
@@ -216,12 +219,12 @@ export function copyError(
   const folder = join(stateRoot, name);
   const original = location.original ?? "";
   const isInStateRoot = dirname(original) === stateRoot;
-  const what =
+  const message =
     location.kind === "copy"
       ? `"${name}" is a copy: the original is in ${original}`
       : `${folder} and ${original} hold the same cluster, and it is unclear which is the copy`;
   const folderToMove = location.kind === "copy" ? original : "the copy";
-  return new CommandError("localConflict", what, {
+  return new CommandError("localConflict", message, {
     why: [
       `the copy is in ${folder}: both have the same id, nodes and ports`,
       "running both would create two clusters whose nodes mistake each other for peers",

@@ -26,7 +26,7 @@ export interface ClusterLock extends Disposable {
 const RETRY_INTERVAL_MS = 25;
 
 /** One numbered lock file. Each acquisition of the lock creates the next. */
-interface Generation {
+interface LockGeneration {
   readonly number: number;
   /** Null if released. */
   readonly holder: ProcessIdentity | null;
@@ -50,7 +50,7 @@ function listGenerations(directory: string, name: string): number[] {
     .toSorted((left, right) => left - right);
 }
 
-function highestGeneration(directory: string, name: string): Generation {
+function highestGeneration(directory: string, name: string): LockGeneration {
   for (;;) {
     const number = listGenerations(directory, name).at(-1);
     if (number === undefined) return { number: 0, holder: null };
@@ -80,7 +80,7 @@ function parseHolder(text: string): ProcessIdentity | null {
   }
 }
 
-function isHeld(generation: Generation): boolean {
+function isHeld(generation: LockGeneration): boolean {
   if (generation.holder === null) return false;
   const state = stateOfProcess(generation.holder);
   return state === "running" || state === "paused";
@@ -96,13 +96,17 @@ function tryToLink(tempPath: string, path: string): boolean {
   }
 }
 
-function tryAcquire(directory: string, name: string, self: ProcessIdentity): ClusterLock | null {
+function tryAcquire(
+  directory: string,
+  name: string,
+  thisProcess: ProcessIdentity,
+): ClusterLock | null {
   const current = highestGeneration(directory, name);
   if (isHeld(current)) return null;
   const number = current.number + 1;
   const path = join(directory, `${name}.${number}`);
-  const tempPath = join(directory, `${name}.by-${self.pid}`);
-  writeFileSync(tempPath, JSON.stringify(self), { mode: 0o644 });
+  const tempPath = join(directory, `${name}.by-${thisProcess.pid}`);
+  writeFileSync(tempPath, JSON.stringify(thisProcess), { mode: 0o644 });
   const linked = tryToLink(tempPath, path);
   rmSync(tempPath, { force: true });
   if (!linked) return null;
@@ -149,9 +153,9 @@ export async function lockCluster(request: LockRequest): Promise<ClusterLock> {
   const deadline = performance.now() + request.waitMs;
   let hasReportedHolder = false;
   for (;;) {
-    const self = { pid: process.pid, startTime };
+    const thisProcess = { pid: process.pid, startTime };
     const lock = withFileErrors(directory, "locked", () =>
-      tryAcquire(directory, clusterName, self),
+      tryAcquire(directory, clusterName, thisProcess),
     );
     if (lock !== null) return lock;
     request.signal?.throwIfAborted();

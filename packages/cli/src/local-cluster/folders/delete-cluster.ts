@@ -7,9 +7,9 @@ import type { ClusterLocation } from "./cluster-location.ts";
 import { withFileErrors, withFileErrorsOrNull } from "../../shell/file-failure.ts";
 import { listFolder, nodeFolder, type Ownership, detectOwnership } from "./node-folder.ts";
 import { DamagedFileError } from "./json-file.ts";
-import { deleteKey } from "./local-key.ts";
+import { deleteClusterKeyFile } from "./local-key.ts";
 import { isDataEmpty } from "./node-data.ts";
-import { readDescription } from "./rebuild-description.ts";
+import { readOrRebuildClusterFile } from "./rebuild-description.ts";
 import { realPathOf, removeIfEmpty } from "./state-directory.ts";
 import type { ClusterFile } from "./stored-cluster.ts";
 
@@ -17,24 +17,24 @@ import type { ClusterFile } from "./stored-cluster.ts";
  * The entries that this program creates in a cluster's folder, apart from `nodes` and
  * `cluster.json`, which are deleted separately.
  */
-const OWN_NAMES = /^(?:verify|cluster\.json\.\d+\.tmp)$/u;
+const MANAGED_CLUSTER_ENTRIES = /^(?:verify|cluster\.json\.\d+\.tmp)$/u;
 
 function remove(path: string): void {
   withFileErrors(path, "deleted", () => rmSync(path, { recursive: true, force: true }));
 }
 
 /** The names that this program creates in a folder. All other files are left alone. */
-interface OwnFiles {
+interface ManagedFiles {
   readonly filePattern: RegExp;
-  readonly subfolders: Pick<ReadonlyMap<string, OwnFiles>, "get">;
+  readonly subfolders: Pick<ReadonlyMap<string, ManagedFiles>, "get">;
 }
 
-const SNAPSHOT_FILES: OwnFiles = {
+const SNAPSHOT_FILES: ManagedFiles = {
   filePattern: /^reserve$|\.(?:snap|part)$/u,
   subfolders: new Map(),
 };
 
-const PRE_RECOVERY_FILES: OwnFiles = {
+const PRE_RECOVERY_FILES: ManagedFiles = {
   filePattern: /^(?:raft\.db.*|lock|learner|copy\.backup.*)$/u,
   subfolders: new Map([["snapshots", SNAPSHOT_FILES]]),
 };
@@ -43,12 +43,12 @@ const PRE_RECOVERY_FILES: OwnFiles = {
  * Each recovery from a lost quorum keeps the old data in a folder that is named after the recovery
  * plan's id.
  */
-const RECOVERY_FILES: OwnFiles = {
+const RECOVERY_FILES: ManagedFiles = {
   filePattern: /^(?:sealing|sealed|unsealing|recovered)\.json.*$/u,
   subfolders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? PRE_RECOVERY_FILES : undefined) },
 };
 
-const DATA_FILES: OwnFiles = {
+const DATA_FILES: ManagedFiles = {
   filePattern: /^(?:raft\.db.*|waiting\.db.*|lock|replaced\.json|starting\.json.*)$/u,
   subfolders: new Map([
     ["recovery", RECOVERY_FILES],
@@ -61,30 +61,30 @@ const DATA_FILES: OwnFiles = {
  * The files in a node's folder. That folder is the node's working directory, so it may contain
  * crash dumps.
  */
-const NODE_FILES: OwnFiles = {
+const NODE_FILES: ManagedFiles = {
   filePattern: /^(?:run\.json.*|node\.log.*|core(?:\.\d+)?|report\..+\.json)$/u,
   subfolders: new Map([["data", DATA_FILES]]),
 };
 
 /**
- * Deletes the files in a folder that match `own`, and the folder if it is then empty. Returns the
+ * Deletes the files in a folder that match `managed`, and the folder if it is then empty. Returns the
  * paths that remain.
  * `path` may be a symlink, if the user has moved the folder to another disk. The link itself is
  * always deleted. The matching files at its target are deleted only if `followsLinks` is true.
  */
-function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[] {
+function removeManagedFiles(path: string, managed: ManagedFiles, followsLinks: boolean): string[] {
   const wasLink = isLink(path);
-  const real = wasLink && !followsLinks ? null : realPathOf(path);
+  const realPath = wasLink && !followsLinks ? null : realPathOf(path);
   const kept: string[] = [];
-  for (const name of real === null ? [] : listFolder(real)) {
+  for (const name of realPath === null ? [] : listFolder(realPath)) {
     const childPath = join(path, name);
-    const subfolderFiles = own.subfolders.get(name);
+    const subfolderFiles = managed.subfolders.get(name);
     if (subfolderFiles !== undefined) {
-      kept.push(...removeOwn(childPath, subfolderFiles, followsLinks));
-    } else if (own.filePattern.test(name)) remove(childPath);
+      kept.push(...removeManagedFiles(childPath, subfolderFiles, followsLinks));
+    } else if (managed.filePattern.test(name)) remove(childPath);
     else kept.push(childPath);
   }
-  if (real !== null) removeIfEmpty(real);
+  if (realPath !== null) removeIfEmpty(realPath);
   if (!wasLink) return kept;
   remove(path);
   return [];
@@ -130,7 +130,7 @@ export function deleteNode(cluster: ClusterFile, location: ClusterLocation, id: 
   const ownership = detectOwnership(folder, cluster.clusterId);
   if (!mayDelete(location, folder, ownership)) return [folder];
   if (!mayFollowLinks(location) && isLink(dirname(folder))) return [folder];
-  return removeOwn(folder, NODE_FILES, ownership === "ours" && mayFollowLinks(location));
+  return removeManagedFiles(folder, NODE_FILES, ownership === "ours" && mayFollowLinks(location));
 }
 
 /**
@@ -155,23 +155,23 @@ export function deleteCluster(
   const hasKeptNodes = kept.length > 0;
   if (!isDataOwned && location.kind === "own") kept.push(nodesFolder);
   if (isDataOwned) {
-    removeFolder(nodesFolder);
-    deleteKey(cluster);
-    if (!location.isDataInClusterFolder) removeFolder(directory);
+    removeEmptyFolderAndLink(nodesFolder);
+    deleteClusterKeyFile(cluster);
+    if (!location.isDataInClusterFolder) removeEmptyFolderAndLink(directory);
   }
   for (const name of listFolder(folder)) {
-    if (OWN_NAMES.test(name)) remove(join(folder, name));
+    if (MANAGED_CLUSTER_ENTRIES.test(name)) remove(join(folder, name));
   }
   remove(join(folder, "cluster.json"));
   const unknownEntries = listFolder(folder).filter((name) => name !== "nodes" || !hasKeptNodes);
-  removeFolder(folder);
+  removeEmptyFolderAndLink(folder);
   return [...kept, ...unknownEntries.map((name) => join(folder, name))];
 }
 
 /** Removes an empty folder, and the symlink that pointed to it. */
-function removeFolder(folder: string): void {
-  const real = realPathOf(folder);
-  if (real === null || !removeIfEmpty(real)) return;
+function removeEmptyFolderAndLink(folder: string): void {
+  const realPath = realPathOf(folder);
+  if (realPath === null || !removeIfEmpty(realPath)) return;
   if (isLink(folder)) remove(folder);
 }
 
@@ -180,7 +180,7 @@ export function isDamagedAndEmpty(stateRoot: string, name: string): boolean {
   const folder = join(stateRoot, name);
   if (listFolder(join(folder, "nodes")).length > 0) return false;
   try {
-    readDescription(folder, name);
+    readOrRebuildClusterFile(folder, name);
     return false;
   } catch (error) {
     if (error instanceof DamagedFileError) return true;
@@ -189,8 +189,8 @@ export function isDamagedAndEmpty(stateRoot: string, name: string): boolean {
 }
 
 /** Deletes the `cluster.json` of a cluster that has no nodes in its folder. No data is deleted. */
-export function deleteDescription(folder: string): void {
+export function deleteClusterFile(folder: string): void {
   remove(join(folder, "cluster.json"));
   removeIfEmpty(join(folder, "nodes"));
-  removeFolder(folder);
+  removeEmptyFolderAndLink(folder);
 }

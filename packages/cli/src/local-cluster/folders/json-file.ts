@@ -88,8 +88,8 @@ export class JsonFields {
 /** One of this program's files has invalid contents. */
 export class DamagedFileError extends CommandError {}
 
-function damagedFileError(path: string, fault: string): DamagedFileError {
-  return new DamagedFileError("failed", `${path} is damaged: ${fault}`, {
+function damagedFileError(path: string, problem: string): DamagedFileError {
+  return new DamagedFileError("failed", `${path} is damaged: ${problem}`, {
     why: ["it was edited by hand, truncated by a power cut, or written by another version"],
     try: ["quorate ps -a"],
   });

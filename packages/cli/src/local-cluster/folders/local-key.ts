@@ -53,7 +53,7 @@ export function requireKeyFile(cluster: ClusterFile): void {
 }
 
 /** Deletes the cluster's key, unless the file is now another cluster's. */
-export function deleteKey(cluster: ClusterFile): void {
+export function deleteClusterKeyFile(cluster: ClusterFile): void {
   const path = keyPathOf(cluster);
   if (path === null) return;
   // The first line of a key file contains the id of its cluster.

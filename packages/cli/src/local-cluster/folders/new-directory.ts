@@ -2,23 +2,23 @@ import { accessSync, constants } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
 import { CommandError } from "../../shell/errors.ts";
-import { withHome } from "../../input/input-file.ts";
+import { expandTilde } from "../../input/input-file.ts";
 import { withFileErrors } from "../../shell/file-failure.ts";
-import { holdsNode } from "./node-data.ts";
+import { isUsedNodeFolder } from "./node-data.ts";
 import { listFolder } from "./node-folder.ts";
 import { makePrivateDirectory, realPathOf, removeIfEmpty } from "./state-directory.ts";
 
 /** Resolves the `--dir` argument to an absolute path. @throws CommandError `usage`. */
 export function directoryArgument(text: string): string {
   // Reject control characters, because paths are shown in tables with one line per node.
-  if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(withHome(text));
+  if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(expandTilde(text));
   throw new CommandError("usage", `--dir: ${JSON.stringify(text)} is not a valid folder name`, {
     why: ["it is empty, or contains control characters"],
     try: ["repeat this command with --dir ./cluster"],
   });
 }
 
-function refuse(directory: string, why: string): never {
+function throwUnusableDirectory(directory: string, why: string): never {
   throw new CommandError("localConflict", `${directory} cannot hold the nodes of a new cluster`, {
     why: [why, "nothing was started"],
     try: ["repeat this command with --dir FOLDER, which must be new or empty", "quorate ps -a"],
@@ -41,19 +41,31 @@ function isWithin(path: string, folder: string): boolean {
  * directory of all local clusters.
  */
 function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: string): void {
-  const real = realAncestorOf(directory);
+  const existingAncestor = realAncestorOf(directory);
   const nodesFolder = join(directory, "nodes");
-  const existingNode = listFolder(nodesFolder).find((name) => holdsNode(join(nodesFolder, name)));
+  const existingNode = listFolder(nodesFolder).find((name) =>
+    isUsedNodeFolder(join(nodesFolder, name)),
+  );
   if (existingNode !== undefined) {
-    refuse(directory, `it already contains nodes/${existingNode}, from another cluster`);
+    throwUnusableDirectory(
+      directory,
+      `it already contains nodes/${existingNode}, from another cluster`,
+    );
   }
   const isInClusterFolder = isWithin(directory, clusterFolder);
-  if (!isInClusterFolder && isWithin(real, realPathOf(stateRoot) ?? stateRoot)) {
-    refuse(directory, `it is inside ${stateRoot}, which is reserved for one folder per cluster`);
+  if (!isInClusterFolder && isWithin(existingAncestor, realPathOf(stateRoot) ?? stateRoot)) {
+    throwUnusableDirectory(
+      directory,
+      `it is inside ${stateRoot}, which is reserved for one folder per cluster`,
+    );
   }
-  for (let folder = real; folder !== dirname(folder); folder = dirname(folder)) {
-    const isNode = ["run.json", "raft.db"].some((name) => realPathOf(join(folder, name)) !== null);
-    if (isNode) refuse(directory, `it is inside the folder of a node: ${folder}`);
+  for (let folder = existingAncestor; folder !== dirname(folder); folder = dirname(folder)) {
+    const isNodeFolder = ["run.json", "raft.db"].some(
+      (name) => realPathOf(join(folder, name)) !== null,
+    );
+    if (isNodeFolder) {
+      throwUnusableDirectory(directory, `it is inside the folder of a node: ${folder}`);
+    }
   }
 }
 
@@ -69,11 +81,11 @@ export function makeNodesFolder(
 ): () => void {
   rejectUsedFolder(stateRoot, clusterFolder, directory);
   const nodesFolder = join(directory, "nodes");
-  const firstCreated = makePrivateDirectory(nodesFolder);
+  const topmostCreatedFolder = makePrivateDirectory(nodesFolder);
   const undo = (): void => {
     for (
       let folder = nodesFolder;
-      firstCreated !== null && isWithin(folder, firstCreated);
+      topmostCreatedFolder !== null && isWithin(folder, topmostCreatedFolder);
       folder = dirname(folder)
     ) {
       removeIfEmpty(folder);

@@ -24,7 +24,7 @@ export function isDataEmpty(dataDirectory: string): boolean {
 }
 
 /** Whether a node was started in this folder, or has data there. @throws CommandError `failed`. */
-export function holdsNode(folder: string): boolean {
+export function isUsedNodeFolder(folder: string): boolean {
   const wasStarted = listFolder(folder).some((name) => name === "run.json" || name === "node.log");
   return wasStarted || !isDataEmpty(join(folder, "data"));
 }
@@ -85,11 +85,15 @@ export function supersededDataError(id: NodeId, dataDirectory: string): CommandE
 /** If the data of every node is gone, it was probably moved, or its disk is not mounted. */
 function allDataMissingError(cluster: ClusterFile): CommandError {
   const { name, directory } = cluster;
-  const what = realPathOf(directory) === null ? "does not exist" : "contains none of its nodes";
-  return new CommandError("failed", `the data of cluster "${name}" is gone: ${directory} ${what}`, {
-    why: ["it was moved or deleted, or its disk is not mounted"],
-    try: [`quorate up --name ${name} --dir FOLDER   (where its folder "nodes" is now)`],
-  });
+  const problem = realPathOf(directory) === null ? "does not exist" : "contains none of its nodes";
+  return new CommandError(
+    "failed",
+    `the data of cluster "${name}" is gone: ${directory} ${problem}`,
+    {
+      why: ["it was moved or deleted, or its disk is not mounted"],
+      try: [`quorate up --name ${name} --dir FOLDER   (where its folder "nodes" is now)`],
+    },
+  );
 }
 
 /**

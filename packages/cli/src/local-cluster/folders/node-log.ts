@@ -152,9 +152,12 @@ export class LogTailer {
   }
 }
 
-/** Whether `before` is a prefix of `now`, meaning that this is the same file, possibly grown. */
-function isPrefix(before: Buffer, now: Buffer): boolean {
-  return now.subarray(0, before.length).equals(before);
+/**
+ * Whether `earlierHead` is a prefix of `currentHead`, meaning that this is the same file, possibly
+ * grown.
+ */
+function isPrefix(earlierHead: Buffer, currentHead: Buffer): boolean {
+  return currentHead.subarray(0, earlierHead.length).equals(earlierHead);
 }
 
 /** Returns the offset after the last complete line. */

@@ -29,7 +29,7 @@ interface LoggedStart {
 
 /** The start and the end of a log, or an empty string if it does not exist. */
 function readHeadAndTail(path: string): string {
-  const ends = withFileErrorsOrNull(path, "read", () => {
+  const headAndTail = withFileErrorsOrNull(path, "read", () => {
     const file = openSync(path, "r");
     try {
       const { size } = fstatSync(file);
@@ -41,10 +41,10 @@ function readHeadAndTail(path: string): string {
       closeSync(file);
     }
   });
-  return ends ?? "";
+  return headAndTail ?? "";
 }
 
-function memberFrom(path: string, fields: JsonFields): Omit<LocalNode, "joining"> {
+function parseMember(path: string, fields: JsonFields): Omit<LocalNode, "joining"> {
   const address = parseAddress(fields.string("address"));
   if (address === null) throw new DamagedFileError("failed", `${path} contains an invalid address`);
   return { id: fields.identifier("id"), host: address.host, port: address.port };
@@ -80,7 +80,7 @@ function parseStartRecord(path: string, line: string): LoggedStart | null {
       app: config.has("app") ? config.path("app") : null,
       portOffsets: parsePortOffsets(config),
       maxTxnOps: /"maxTxnOps":(\d+)/u.exec(line)?.[1],
-      members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
+      members: config.objects("initialCluster").map((fields) => parseMember(path, fields)),
     };
   } catch (error) {
     // A truncated line, or one in another version's format.
@@ -109,17 +109,17 @@ function wasRemoved(nodeDirectory: string): boolean {
 function rebuildDescription(folder: string, name: string): StoredCluster | null {
   const nodesFolder = join(folder, "nodes");
   const ids = listFolder(nodesFolder);
-  const starts = ids
+  const startRecords = ids
     .flatMap((id) => readStartRecords(nodeLogPath(join(nodesFolder, id))))
     .toSorted((left, right) => left.time.localeCompare(right.time));
-  const newest = starts.at(-1);
+  const newest = startRecords.at(-1);
   if (newest === undefined) return null;
   const removedIds = ids.filter((id) => wasRemoved(join(nodesFolder, id)));
   const members = newest.members.filter(({ id }) => !removedIds.includes(id));
   return {
     name,
     clusterId: newest.clusterId,
-    createdAt: starts[0]?.time ?? newest.time,
+    createdAt: startRecords[0]?.time ?? newest.time,
     directory: newest.dataDirectory.replace(/\/nodes\/[^/]+\/data$/u, ""),
     nodes: members.map((member) => ({ ...member, joining: false })),
     removedIds,
@@ -141,7 +141,7 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
  *
  * @throws CommandError `failed` if it can be neither read nor rebuilt.
  */
-export function readDescription(folder: string, name: string): StoredCluster | null {
+export function readOrRebuildClusterFile(folder: string, name: string): StoredCluster | null {
   try {
     return readStoredCluster(folder, name) ?? rebuildDescription(folder, name);
   } catch (error) {
@@ -159,14 +159,14 @@ function cannotRebuildError(
   damage: DamagedFileError,
 ): DamagedFileError {
   const hasNodes = listFolder(join(folder, "nodes")).length > 0;
-  const description = join(folder, "cluster.json");
+  const descriptionPath = join(folder, "cluster.json");
   return new DamagedFileError("failed", damage.message, {
     why: [
       ...damage.why,
       hasNodes ? "it cannot be rebuilt from the nodes' logs" : "its folder contains no nodes",
     ],
     try: hasNodes
-      ? [`restore ${description} from a backup`]
+      ? [`restore ${descriptionPath} from a backup`]
       : [
           `quorate up --name ${name} --dir FOLDER   (if its nodes are elsewhere)`,
           `quorate down --purge --name ${name}   (there is no data here)`,

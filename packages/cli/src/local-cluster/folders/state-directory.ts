@@ -21,7 +21,7 @@ import {
   isPathMissing,
   withFileErrors,
   withFileErrorsOrNull,
-  systemCode,
+  systemErrorCode,
 } from "../../shell/file-failure.ts";
 import { passwdHome } from "../../shell/passwd-home.ts";
 import { canonicalName } from "./canonical-name.ts";
@@ -59,7 +59,7 @@ function listStateRoot(stateRoot: string): string[] {
   try {
     return readdirSync(stateRoot);
   } catch (error) {
-    if (systemCode(error) === "ENOENT") return [];
+    if (systemErrorCode(error) === "ENOENT") return [];
     throw fileFailure(stateRoot, "read", error);
   }
 }
@@ -73,7 +73,7 @@ function mayHoldCluster(folder: string): boolean {
       (names.includes("nodes") && readdirSync(join(folder, "nodes")).length > 0)
     );
   } catch (error) {
-    if (systemCode(error) === null) throw error;
+    if (systemErrorCode(error) === null) throw error;
     // The error is reported when the cluster is opened.
     return !isPathMissing(error);
   }
@@ -121,7 +121,7 @@ function tryRemove(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch (error) {
-    if (systemCode(error) === null) throw error;
+    if (systemErrorCode(error) === null) throw error;
   }
 }
 
@@ -145,7 +145,7 @@ export function removeIfEmpty(path: string): boolean {
     return true;
   } catch (error) {
     if (isPathMissing(error)) return true;
-    if (["ENOTEMPTY", "EEXIST", "EBUSY"].includes(systemCode(error) ?? "")) return false;
+    if (["ENOTEMPTY", "EEXIST", "EBUSY"].includes(systemErrorCode(error) ?? "")) return false;
     return withFileErrors(path, "deleted", () => {
       throw error;
     });

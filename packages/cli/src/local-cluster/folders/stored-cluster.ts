@@ -11,13 +11,13 @@ export const FORMAT_VERSION = 2;
  * The `formatVersion` in a secure cluster's `cluster.json`. It has its own number so that earlier
  * releases reject the file: they would start the nodes without the cluster key.
  */
-export const SECURE_FORMAT = 3;
+export const SECURE_FORMAT_VERSION = 3;
 
 /**
  * The `formatVersion` while a restore is unfinished. It has its own number so that earlier releases
  * reject the file: they would bootstrap an empty cluster.
  */
-export const RESTORING_FORMAT = 4;
+export const RESTORING_FORMAT_VERSION = 4;
 
 /** The path of a local cluster's key. Null for a plaintext cluster. */
 export function keyPathOf({ secure, directory }: ClusterFile): string | null {
@@ -50,15 +50,18 @@ export const SIDE_PORTS: readonly SidePort[] = ["httpPortOffset", "etcdPortOffse
 export function sidePortOf(
   offsets: PortOffsets,
   { port }: Pick<LocalNode, "port">,
-  side: SidePort,
+  offsetName: SidePort,
 ): number | null {
-  const offset = offsets[side];
+  const offset = offsets[offsetName];
   return offset === undefined ? null : port + offset;
 }
 
 /** All the ports that a node listens on. */
 export function portsOf(offsets: PortOffsets, node: Pick<LocalNode, "port">): number[] {
-  return [node.port, ...SIDE_PORTS.flatMap((side) => sidePortOf(offsets, node, side) ?? [])];
+  return [
+    node.port,
+    ...SIDE_PORTS.flatMap((offsetName) => sidePortOf(offsets, node, offsetName) ?? []),
+  ];
 }
 
 /** Where a node serves etcd's API. Null if it does not. */
@@ -68,7 +71,7 @@ export function etcdUrlOf(file: ClusterFile, node: LocalNode): string | null {
 }
 
 /** Clusters in this format cannot add or remove nodes. */
-const FIXED_NODES_FORMAT = 1;
+const FIXED_NODES_FORMAT_VERSION = 1;
 
 /** One node of a local cluster. Its port is fixed when the node is created. */
 export interface LocalNode {
@@ -135,7 +138,7 @@ export interface FolderIdentity {
   readonly mark: string;
 }
 
-function readHome(fields: JsonFields): FolderIdentity | null {
+function readFolderIdentity(fields: JsonFields): FolderIdentity | null {
   const home = fields.has("home") ? fields.objectOrNull("home") : null;
   return home === null ? null : { path: home.path("path"), mark: home.string("mark") };
 }
@@ -147,15 +150,22 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
   if (fields === null) return null;
   const formatVersion = fields.integer("formatVersion");
   if (
-    ![FIXED_NODES_FORMAT, FORMAT_VERSION, SECURE_FORMAT, RESTORING_FORMAT].includes(formatVersion)
+    ![
+      FIXED_NODES_FORMAT_VERSION,
+      FORMAT_VERSION,
+      SECURE_FORMAT_VERSION,
+      RESTORING_FORMAT_VERSION,
+    ].includes(formatVersion)
   ) {
     throw new CommandError("failed", `${path} has format ${formatVersion}`, {
-      why: [`this version of quorate reads formats ${FIXED_NODES_FORMAT} to ${RESTORING_FORMAT}`],
+      why: [
+        `this version of quorate reads formats ${FIXED_NODES_FORMAT_VERSION} to ${RESTORING_FORMAT_VERSION}`,
+      ],
       try: ["use the version of quorate that created the cluster"],
     });
   }
-  const isRestoring = formatVersion === RESTORING_FORMAT;
-  const isSecure = isRestoring ? fields.has("secure") : formatVersion === SECURE_FORMAT;
+  const isRestoring = formatVersion === RESTORING_FORMAT_VERSION;
+  const isSecure = isRestoring ? fields.has("secure") : formatVersion === SECURE_FORMAT_VERSION;
   return {
     name,
     clusterId: fields.identifier("clusterId"),
@@ -170,8 +180,9 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     ...(isSecure ? { secure: true } : {}),
     ...(isRestoring ? { restoreFrom: fields.path("restoreFrom") } : {}),
     ...(fields.has("restorePoint") ? { restorePoint: fields.string("restorePoint") } : {}),
-    removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),
-    home: readHome(fields),
+    removedIds:
+      formatVersion === FIXED_NODES_FORMAT_VERSION ? [] : fields.identifiers("removedIds"),
+    home: readFolderIdentity(fields),
     nodes: fields.objects("nodes").map((node) => ({
       id: node.identifier("id"),
       host: node.string("host"),

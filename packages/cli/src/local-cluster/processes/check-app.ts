@@ -56,30 +56,39 @@ export function safeAppCheckDepth(nodes: readonly LocalNodeReport[], newId?: str
 /**
  * Checks the module of `--app` in a process of its own.
  * @throws CommandError `usage` if the check fails. The error suggests a fix for the module first,
- * and then lists `remedies`.
+ * and then lists `extraRemedies`.
  */
 export async function checkApp(
-  app: string | undefined,
+  modulePath: string | undefined,
   depth: CheckDepth,
-  remedies: string[] = [],
+  extraRemedies: string[] = [],
   why = "nothing was started, stopped or deleted",
 ): Promise<void> {
-  const fault = app === undefined ? null : await findModuleProblem(app, depth);
-  if (fault === null) return;
-  throw new CommandError("usage", fault.problem, { why: [why], try: [fault.remedy, ...remedies] });
+  const moduleProblem =
+    modulePath === undefined ? null : await findModuleProblem(modulePath, depth);
+  if (moduleProblem === null) return;
+  throw new CommandError("usage", moduleProblem.problem, {
+    why: [why],
+    try: [moduleProblem.remedy, ...extraRemedies],
+  });
 }
 
-async function findModuleProblem(app: string, depth: CheckDepth): Promise<ModuleProblem | null> {
-  if (typeof depth === "string") return await loadModule(app, depth, "n1");
-  const firstFault = await loadModule(app, "run", depth.runAs);
-  if (firstFault === null || !depth.isPlaceholderName) return firstFault;
+async function findModuleProblem(
+  modulePath: string,
+  depth: CheckDepth,
+): Promise<ModuleProblem | null> {
+  if (typeof depth === "string") return await loadModuleInChild(modulePath, depth, "n1");
+  const firstProblem = await loadModuleInChild(modulePath, "run", depth.runAs);
+  if (firstProblem === null || !depth.isPlaceholderName) return firstProblem;
   // The module may have failed only because of the placeholder name. Retry as n1, but read-only, to
   // protect the files of the real n1. A valid module can fail the retry too, if it needs to write.
   // So report a failure only if both runs fail in the same way, and otherwise fall back to the
   // `link` check.
-  const fault = await loadModule(app, "run", "n1", READ_ONLY_FLAGS);
-  if (fault === null || fingerprint(fault) === fingerprint(firstFault)) return fault;
-  return await loadModule(app, "link", "n1");
+  const moduleProblem = await loadModuleInChild(modulePath, "run", "n1", READ_ONLY_FLAGS);
+  if (moduleProblem === null || fingerprint(moduleProblem) === fingerprint(firstProblem)) {
+    return moduleProblem;
+  }
+  return await loadModuleInChild(modulePath, "link", "n1");
 }
 
 /**
@@ -90,25 +99,25 @@ function fingerprint({ details }: ModuleProblem): string {
   return details.replaceAll(/quorate-check-\w+/gu, "");
 }
 
-async function loadModule(
-  app: string,
+async function loadModuleInChild(
+  modulePath: string,
   depth: "link" | "run",
-  name: string,
-  nodeFlags: readonly string[] = [],
+  nodeName: string,
+  nodeJsFlags: readonly string[] = [],
 ): Promise<ModuleProblem | null> {
   const program = fileURLToPath(import.meta.resolve("#lab"));
   // Like each node, the check has a working directory of its own.
   const cwd = withFileErrors(tmpdir(), "written", () =>
     mkdtempSync(join(tmpdir(), "quorate-check-")),
   );
-  const flags = `--name ${name} --data-dir data --cluster-id check --initial-cluster ${name}=127.0.0.1:1`;
+  const daemonFlags = `--name ${nodeName} --data-dir data --cluster-id check --initial-cluster ${nodeName}=127.0.0.1:1`;
   try {
     // Capture stderr in a file instead of a pipe. A process that the module starts could keep a
     // pipe open, and the child's `close` event would never fire.
     await using stderr = await open(join(cwd, ".stderr"), "w+");
     const child = spawn(
       process.execPath,
-      [...nodeFlags, program, "check-app", app, depth, ...flags.split(" ")],
+      [...nodeJsFlags, program, "check-app", modulePath, depth, ...daemonFlags.split(" ")],
       {
         cwd,
         env: daemonEnvironment(),
@@ -119,16 +128,16 @@ async function loadModule(
     );
     // The child reports its result in a message. Exit code 0 would not prove success, because the
     // module itself may call `process.exit`.
-    let fault = undefined as ModuleProblem | null | undefined;
+    let moduleProblem = undefined as ModuleProblem | null | undefined;
     child.on("message", (message: { fault?: ModuleProblem | null }) => {
-      if (message.fault !== undefined) fault = message.fault;
+      if (message.fault !== undefined) moduleProblem = message.fault;
     });
     await once(child, "close");
     if (!child.killed) throwIfInterrupted(child.signalCode);
-    if (fault !== undefined) return fault;
+    if (moduleProblem !== undefined) return moduleProblem;
     const { buffer, bytesRead } = await stderr.read({ position: 0 });
     return {
-      problem: `${app} exited or hung while it was loading`,
+      problem: `${modulePath} exited or hung while it was loading`,
       remedy: "run it with node",
       details: `${child.exitCode} ${buffer.toString("utf8", 0, bytesRead)}`,
     };

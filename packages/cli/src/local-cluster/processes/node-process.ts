@@ -45,11 +45,11 @@ const CONFLICT_EXIT_CODE = 9;
  * the daemon's heap is small, and four threads stall the event loop twice as long as one does. The
  * young generation is limited to 8 MiB, because more costs memory without improving speed.
  */
-export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
+export const NODEJS_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
 
 /** The Node.js arguments that precede the daemon's own. */
-function daemonProgram(): string[] {
-  return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
+function nodejsArgumentsForDaemon(): string[] {
+  return [...NODEJS_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
 }
 
 /** Kills a daemon when its parent exits, even by `kill -9`. */
@@ -62,7 +62,7 @@ const PARENT_WATCHDOG = `data:text/javascript,
 
 /** The command of a daemon that exits with this process. It needs an IPC channel. */
 export function childDaemonProgram(): string[] {
-  return [process.execPath, "--import", PARENT_WATCHDOG, ...daemonProgram()];
+  return [process.execPath, "--import", PARENT_WATCHDOG, ...nodejsArgumentsForDaemon()];
 }
 
 /**
@@ -115,19 +115,19 @@ export function spawnNode(
   requireNodeData(cluster, node, dataDirectory);
   requireKeyFile(cluster);
   makePrivateDirectory(nodeDirectory);
-  const log = openNodeLog(nodeDirectory);
+  const logFd = openNodeLog(nodeDirectory);
   let child: ChildProcess;
   try {
     const flags = daemonArguments(cluster, node, dataDirectory);
-    child = spawn(process.execPath, [...daemonProgram(), ...flags], {
+    child = spawn(process.execPath, [...nodejsArgumentsForDaemon(), ...flags], {
       cwd: nodeDirectory,
       env: daemonEnvironment(),
       detached: true,
       // The daemon opens the log file itself. Only what the runtime prints in a crash goes here.
-      stdio: ["ignore", "ignore", log],
+      stdio: ["ignore", "ignore", logFd],
     });
   } finally {
-    closeSync(log);
+    closeSync(logFd);
   }
   child.unref();
   const run = recordProcess(child, node, nodeDirectory);
@@ -164,10 +164,11 @@ function rejectAtExit(child: ChildProcess, node: LocalNode, nodeDirectory: strin
         reject(supersededDataError(node.id, dataDirectory));
         return;
       }
-      const ending = signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
+      const exitDescription =
+        signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
       const errorCode = code === CONFLICT_EXIT_CODE ? "localConflict" : "failed";
       reject(
-        new CommandError(errorCode, `${node.id} ${ending} while starting`, {
+        new CommandError(errorCode, `${node.id} ${exitDescription} while starting`, {
           why: findFailures(readLogTail(nodeLogPath(nodeDirectory), 20)),
           try: [`quorate logs ${node.id}`],
         }),

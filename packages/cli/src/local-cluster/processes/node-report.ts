@@ -4,7 +4,7 @@ import type { NodeId } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLocation } from "../folders/cluster-location.ts";
-import { systemCode } from "../../shell/file-failure.ts";
+import { systemErrorCode } from "../../shell/file-failure.ts";
 import { isDataLost, isDataSuperseded } from "../folders/node-data.ts";
 import { listFolder, nodeFolder } from "../folders/node-folder.ts";
 import { nodeLogPath } from "../folders/node-log.ts";
@@ -97,19 +97,20 @@ export function reportNode(
   const base = { id: node.id, address, port: node.port, dataDirectory };
   const etcdEndpoint = etcdUrlOf(cluster, node);
   const etcd = etcdEndpoint === null ? {} : { etcdEndpoint };
-  const report = { ...base, ...etcd, logPath: nodeLogPath(folder) };
+  const staticFields = { ...base, ...etcd, logPath: nodeLogPath(folder) };
   try {
     const run = readRunFile(folder) ?? findProcessWithoutRunFile(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
     const trouble = location.kind === "own" ? null : describeCopy(location);
     const dataReplaced = isDataSuperseded(dataDirectory);
-    const process = reportProcess(run, location, folder);
-    const hasFailed = process.state === "down" && run?.bootId === null && run.lastExit === null;
-    const failedOn = hasFailed ? dataDirectory : null;
-    return { ...report, ...process, dataLost, dataReplaced, failedOn, trouble };
+    const processReport = reportProcess(run, location, folder);
+    const hasStartFailed =
+      processReport.state === "down" && run?.bootId === null && run.lastExit === null;
+    const failedOn = hasStartFailed ? dataDirectory : null;
+    return { ...staticFields, ...processReport, dataLost, dataReplaced, failedOn, trouble };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    const trouble = `its folder cannot be read: ${systemCode(error.cause) ?? error.message}`;
-    return { ...report, ...NO_PROCESS, dataLost: false, trouble };
+    const trouble = `its folder cannot be read: ${systemErrorCode(error.cause) ?? error.message}`;
+    return { ...staticFields, ...NO_PROCESS, dataLost: false, trouble };
   }
 }

@@ -25,7 +25,7 @@ export async function firstTakenPort(
 export const PORT_MAX = 65_535;
 
 /** `count` consecutive ports. */
-export function portsFrom(base: number, count: number): number[] {
+export function consecutivePorts(base: number, count: number): number[] {
   return Array.from({ length: count }, (_unused, offset) => base + offset);
 }
 
@@ -40,7 +40,7 @@ export async function findFreeBasePort(
   reserved: readonly number[] = [],
 ): Promise<number | null> {
   for (let base = fromPort; base + count - 1 <= PORT_MAX; base += 100) {
-    const ports = portsFrom(base, count);
+    const ports = consecutivePorts(base, count);
     if (ports.some((port) => reserved.includes(port))) continue;
     if ((await firstTakenPort(host, ports)) === null) return base;
   }
@@ -54,7 +54,7 @@ export interface PortOwner {
 }
 
 /** The code for the state LISTEN in /proc/net/tcp. */
-const LISTENING = "0A";
+const TCP_STATE_LISTEN = "0A";
 
 function listeningInodes(port: number): Set<string> {
   const inodes = new Set<string>();
@@ -63,7 +63,7 @@ function listeningInodes(port: number): Set<string> {
     for (const line of readLines(path)) {
       const fields = line.trim().split(/\s+/u);
       const inode = fields[9];
-      const listens = fields[3] === LISTENING && fields[1]?.endsWith(`:${portHex}`) === true;
+      const listens = fields[3] === TCP_STATE_LISTEN && fields[1]?.endsWith(`:${portHex}`) === true;
       if (listens && inode !== undefined) inodes.add(`socket:[${inode}]`);
     }
   }

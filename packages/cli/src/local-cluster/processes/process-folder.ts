@@ -4,7 +4,7 @@ import { basename } from "node:path";
 
 import type { ClusterId } from "@quorate/wire";
 
-import { systemCode } from "../../shell/file-failure.ts";
+import { systemErrorCode } from "../../shell/file-failure.ts";
 import { observeProcess } from "../../process/process-identity.ts";
 import type { RunFile } from "../folders/run-file.ts";
 
@@ -17,7 +17,7 @@ function queryProc<Answer>(query: () => Answer): Answer | null {
   try {
     return query();
   } catch (error) {
-    if (systemCode(error) === null) throw error;
+    if (systemErrorCode(error) === null) throw error;
     return null;
   }
 }
@@ -38,15 +38,17 @@ export function wasStartedIn(pid: number, folder: string): boolean | null {
 
 /** Whether the process is this node's `quorated`, according to its command line. */
 function isNodeProcess(pid: number, id: string, clusterId: ClusterId): boolean {
-  const flags = queryProc(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"))?.split("\0") ?? [];
-  const valueOf = (flag: string): string | undefined => flags[flags.indexOf(flag) + 1];
-  return valueOf("--name") === id && valueOf("--cluster-id") === clusterId;
+  const commandArgs =
+    queryProc(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"))?.split("\0") ?? [];
+  const flagValue = (flag: string): string | undefined =>
+    commandArgs[commandArgs.indexOf(flag) + 1];
+  return flagValue("--name") === id && flagValue("--cluster-id") === clusterId;
 }
 
 const TICKS_PER_SECOND = 100;
 
 /** Converts a process start time, in ticks since boot, to a timestamp. */
-function startedAt(startTime: string): string {
+function startTimeToTimestamp(startTime: string): string {
   const ticks = Number(startTime.split("/").at(-1));
   const sinceBootMs = (ticks * 1_000) / TICKS_PER_SECOND;
   return new Date(Date.now() - uptime() * 1_000 + sinceBootMs).toISOString();
@@ -65,8 +67,9 @@ export function findProcessIn(
   const pid = pids
     .map(Number)
     .find(
-      (one) =>
-        isNodeProcess(one, basename(folder), clusterId) && wasStartedIn(one, folder) === true,
+      (candidatePid) =>
+        isNodeProcess(candidatePid, basename(folder), clusterId) &&
+        wasStartedIn(candidatePid, folder) === true,
     );
   const observed = pid === undefined ? null : observeProcess(pid);
   if (pid === undefined || observed === null) return null;
@@ -77,7 +80,7 @@ export function findProcessIn(
     bootId: null,
     address,
     softwareVersion: null,
-    startedAt: startedAt(startTime),
+    startedAt: startTimeToTimestamp(startTime),
     lastExit: null,
   };
 }

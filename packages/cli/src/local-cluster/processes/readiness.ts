@@ -15,7 +15,7 @@ export interface StartWaitOptions extends ProgressLimits {
 }
 
 /** The node's process is running but not ready yet. It was left running. */
-export class UnfinishedStart extends CommandError {}
+export class UnfinishedStartError extends CommandError {}
 
 interface StartingNode {
   readonly target: HandshakeTarget & { readonly nodeId: NodeId };
@@ -28,17 +28,17 @@ interface StartingNode {
  * Waits for a starting node to reply, for as long as it makes progress. Returns null if
  * `detachIfSlow` ended the wait.
  *
- * @throws UnfinishedStart if it stalls or the timeout expires. The process keeps running.
+ * @throws UnfinishedStartError if it stalls or the timeout expires. The process keeps running.
  * @throws CommandError if the process exits.
  */
-export async function awaitReady(
+export async function waitUntilReady(
   starting: StartingNode,
   waitOptions: StartWaitOptions,
 ): Promise<Hello | null> {
   const { target, exited, getReport } = starting;
   const timeout = new ProgressTimeout(waitOptions);
   const cancel = new AbortController();
-  let timeoutError: UnfinishedStart | null = null;
+  let timeoutError: UnfinishedStartError | null = null;
   const shouldContinue = (): boolean => {
     const node = getReport();
     const progress = readStartProgress(node);
@@ -58,7 +58,7 @@ export async function awaitReady(
   );
   try {
     const hello = await Promise.race([ready, exited]);
-    if (hello === null && timeoutError !== null) throw timeoutError as UnfinishedStart;
+    if (hello === null && timeoutError !== null) throw timeoutError as UnfinishedStartError;
     return hello;
   } catch (error) {
     if (error instanceof CommandError || waitOptions.signal.aborted) throw error;
@@ -81,24 +81,30 @@ function progressSuffix(node: LocalNodeReport): string {
   return progress === null ? "" : `: it is at ${progress.percent} %`;
 }
 
-function startTimeoutError(node: LocalNodeReport, { totalMs }: StartWaitOptions): UnfinishedStart {
+function startTimeoutError(
+  node: LocalNodeReport,
+  { totalMs }: StartWaitOptions,
+): UnfinishedStartError {
   const waited = formatDuration(totalMs ?? 0);
-  const what = `${node.id} is not ready after ${waited}${progressSuffix(node)}`;
-  return new UnfinishedStart("checkFailed", what, {
+  const message = `${node.id} is not ready after ${waited}${progressSuffix(node)}`;
+  return new UnfinishedStartError("checkFailed", message, {
     why: [`it is still starting (pid ${node.pid ?? "-"})`],
     try: ["quorate status", "quorate up"],
   });
 }
 
-function startStalledError(node: LocalNodeReport, { stallMs }: StartWaitOptions): UnfinishedStart {
+function startStalledError(
+  node: LocalNodeReport,
+  { stallMs }: StartWaitOptions,
+): UnfinishedStartError {
   const { id, pid, state } = node;
-  const forHowLong = `no progress for ${formatDuration(stallMs)}`;
+  const noProgressText = `no progress for ${formatDuration(stallMs)}`;
   const isPaused = state === "paused";
   const reason = isPaused
     ? "its process is paused"
     : "its disk may be stalled, or the machine overloaded";
-  return new UnfinishedStart("failed", `${id} stalled while starting${progressSuffix(node)}`, {
-    why: [`${forHowLong}: ${reason}`, `it was left running (pid ${pid ?? "-"})`],
+  return new UnfinishedStartError("failed", `${id} stalled while starting${progressSuffix(node)}`, {
+    why: [`${noProgressText}: ${reason}`, `it was left running (pid ${pid ?? "-"})`],
     try: [isPaused ? `quorate resume ${id}` : `quorate logs ${id}`, `quorate stop ${id}`],
   });
 }

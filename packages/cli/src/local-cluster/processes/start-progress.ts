@@ -19,7 +19,7 @@ export interface StartProgress {
  * The daemon writes its progress to this file during a slow startup, and removes the file when
  * startup ends.
  */
-const FILE = "starting.json";
+const PROGRESS_FILE = "starting.json";
 
 /** Returns null if the node is down, already listening, or has only just been started. */
 export function readStartProgress(
@@ -27,7 +27,9 @@ export function readStartProgress(
 ): StartProgress | null {
   if (node.pid === null) return null;
   try {
-    const reported: unknown = JSON.parse(readFileSync(join(node.dataDirectory, FILE), "utf8"));
+    const reported: unknown = JSON.parse(
+      readFileSync(join(node.dataDirectory, PROGRESS_FILE), "utf8"),
+    );
     return isProgressOfProcess(reported, node.pid) ? reported : null;
   } catch {
     // The file is missing, or is being written.
@@ -63,24 +65,27 @@ export function inferStartProgress(
   return reported ?? (hasNotAnsweredYet ? { percent: 0, doing: "begins", moves: 0 } : null);
 }
 
-/** If more nodes than this are starting, `describeStartingNodes` gives a summary instead of listing them. */
-const LISTED_MAX = 5;
+/**
+ * If more nodes than this are starting, `describeStartingNodes` gives a summary instead of listing
+ * them.
+ */
+const LISTED_NODES_MAX = 5;
 
 /**
  * Returns `starting: n1 43 %, n2 paused at 41 %`, or an empty string if no node reports progress.
  */
 export function describeStartingNodes(nodes: readonly LocalNodeReport[]): string {
-  const starts = nodes.flatMap((node) => {
+  const startingNodes = nodes.flatMap((node) => {
     const progress = readStartProgress(node);
     return progress === null ? [] : [{ node, percent: progress.percent }];
   });
-  if (starts.length === 0) return "";
-  if (starts.length > LISTED_MAX) {
-    const slowest = Math.min(...starts.map(({ percent }) => percent));
-    return `starting: ${starts.length} nodes, the slowest at ${slowest} %`;
+  if (startingNodes.length === 0) return "";
+  if (startingNodes.length > LISTED_NODES_MAX) {
+    const lowestPercent = Math.min(...startingNodes.map(({ percent }) => percent));
+    return `starting: ${startingNodes.length} nodes, the slowest at ${lowestPercent} %`;
   }
-  const words = starts.map(({ node, percent }) =>
+  const nodeDescriptions = startingNodes.map(({ node, percent }) =>
     node.state === "paused" ? `${node.id} paused at ${percent} %` : `${node.id} ${percent} %`,
   );
-  return `starting: ${words.join(", ")}`;
+  return `starting: ${nodeDescriptions.join(", ")}`;
 }

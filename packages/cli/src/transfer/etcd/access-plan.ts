@@ -5,7 +5,7 @@ import type * as etcd from "@quorate/wire/etcd";
 import type { EtcdSource } from "./etcd-source.ts";
 
 /** The permission types, indexed by etcd's enum values. */
-const TYPES = ["read", "write", "readwrite"] as const;
+const PERMISSION_TYPES = ["read", "write", "readwrite"] as const;
 
 /** etcd's roles with their permissions, and its users with their roles. */
 export interface EtcdAccess {
@@ -39,13 +39,13 @@ export async function readEtcdAccess(source: EtcdSource): Promise<EtcdAccess> {
 
 /** Converts an etcd permission. Returns an empty list if it covers no key. */
 function convertPermission({ permType, key, rangeEnd }: etcd.Permission): KeyPermission[] {
-  const type = TYPES[permType];
-  const first = key.length === 0 ? Buffer.of(0) : key;
+  const type = PERMISSION_TYPES[permType];
+  const startKey = key.length === 0 ? Buffer.of(0) : key;
   const isBounded = rangeEnd.length > 0 && !isOpenEnd(rangeEnd);
   const isEmpty = isBounded
-    ? Buffer.compare(first, rangeEnd) >= 0
+    ? Buffer.compare(startKey, rangeEnd) >= 0
     : key.length + rangeEnd.length === 0;
-  return type === undefined || isEmpty ? [] : [{ type, key: first, rangeEnd }];
+  return type === undefined || isEmpty ? [] : [{ type, key: startKey, rangeEnd }];
 }
 
 function isOpenEnd(rangeEnd: Uint8Array): boolean {
@@ -66,13 +66,14 @@ function fingerprint(permissions: readonly KeyPermission[]): string {
 }
 
 /** Why this etcd role cannot be imported or granted to its users. Null if it can. */
-function checkRole(role: string, source: EtcdAccess, destination: AccessInfo): string | null {
+function roleSkipReason(role: string, source: EtcdAccess, destination: AccessInfo): string | null {
   if (role === "root") return null;
   if (!isAccessName(role)) return "its name is not valid here";
   if (BUILT_IN_ROLES.some((name) => name === role)) return "a built-in role has its name";
-  const existing = destination.roles.find(({ name }) => name === role)?.permissions;
-  const wanted = fingerprint(source.roles.get(role) ?? []);
-  const hasDifferentPermissions = existing !== undefined && fingerprint(existing) !== wanted;
+  const existingPermissions = destination.roles.find(({ name }) => name === role)?.permissions;
+  const sourceFingerprint = fingerprint(source.roles.get(role) ?? []);
+  const hasDifferentPermissions =
+    existingPermissions !== undefined && fingerprint(existingPermissions) !== sourceFingerprint;
   return hasDifferentPermissions ? "it exists here with other permissions" : null;
 }
 
@@ -80,23 +81,23 @@ function checkRole(role: string, source: EtcdAccess, destination: AccessInfo): s
  * Plans the import of etcd's users and roles. No user gains a permission that etcd does not give
  * them, and no existing user or role is changed.
  */
-export function planAccess(source: EtcdAccess, destination: AccessInfo): AccessPlan {
+export function planAccessImport(source: EtcdAccess, destination: AccessInfo): AccessPlan {
   const notes: string[] = [];
   const roles: AuthChange[][] = [];
   const grantable = new Set(["root"]);
   for (const [role, permissions] of source.roles) {
-    const skipReason = checkRole(role, source, destination);
+    const skipReason = roleSkipReason(role, source, destination);
     if (skipReason !== null) {
       notes.push(`skipped role ${JSON.stringify(role)} and its grants to users: ${skipReason}`);
       continue;
     }
     grantable.add(role);
     if (role === "root" || destination.roles.some(({ name }) => name === role)) continue;
-    const grants = permissions.map((one): AuthChange => ({
+    const grants = permissions.map((permission): AuthChange => ({
       kind: "grantPermission",
       role,
-      type: one.type,
-      keys: keysOf(one),
+      type: permission.type,
+      keys: keysOf(permission),
     }));
     roles.push([{ kind: "addRole", role }, ...grants]);
   }
@@ -104,14 +105,14 @@ export function planAccess(source: EtcdAccess, destination: AccessInfo): AccessP
   for (const [user, etcdRoles] of source.users) {
     const grantedRoles = etcdRoles.filter((role) => grantable.has(role));
     const existing = destination.users.find(({ name }) => name === user);
-    const skipped = `skipped user ${JSON.stringify(user)}`;
+    const skipNotePrefix = `skipped user ${JSON.stringify(user)}`;
     if (!isAccessName(user)) {
-      notes.push(`${skipped}: its name is not valid here`);
+      notes.push(`${skipNotePrefix}: its name is not valid here`);
     } else if (existing === undefined) {
       const grants = grantedRoles.map((role): AuthChange => ({ kind: "grantRole", user, role }));
       users.push([{ kind: "addUser", user }, ...grants]);
     } else if (existing.roles.join() !== grantedRoles.toSorted().join()) {
-      notes.push(`${skipped}: it exists here with other roles`);
+      notes.push(`${skipNotePrefix}: it exists here with other roles`);
     }
   }
   return { roles, users, notes };

@@ -8,8 +8,8 @@ import type { EtcdSource } from "./etcd-source.ts";
  * The target size of a page. etcd limits a page only by its number of keys, so the key limit is
  * recomputed from the size of the previous page.
  */
-const PAGE_BYTES = 4 * 1024 * 1024;
-const PAGE_KEYS_FIRST = 16;
+const TARGET_PAGE_BYTES = 4 * 1024 * 1024;
+const FIRST_PAGE_KEY_LIMIT = 16;
 const PAGE_KEYS_MAX = 2_000;
 /** The smallest key. As the end of a range, it means no upper bound. */
 const ZERO_BYTE = Buffer.of(0);
@@ -21,24 +21,24 @@ export class EtcdPages {
   readonly #source: EtcdSource;
   readonly #range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 
-  private constructor(source: EtcdSource, prefix: Uint8Array, first: etcd.RangeResponse) {
+  private constructor(source: EtcdSource, prefix: Uint8Array, countResponse: etcd.RangeResponse) {
     this.#source = source;
     this.#range = rangeOf(prefix);
-    this.revision = first.header?.revision ?? 0;
-    this.keyCount = first.count;
+    this.revision = countResponse.header?.revision ?? 0;
+    this.keyCount = countResponse.count;
   }
 
   /** Pins all later reads to etcd's current revision. */
   static async open(source: EtcdSource, prefix: Uint8Array): Promise<EtcdPages> {
-    const first = await source.call("Range", { ...rangeOf(prefix), countOnly: true });
-    return new EtcdPages(source, prefix, first);
+    const countResponse = await source.call("Range", { ...rangeOf(prefix), countOnly: true });
+    return new EtcdPages(source, prefix, countResponse);
   }
 
   /** In key order. @throws CommandError `failed` if etcd compacts the revision meanwhile. */
   async *[Symbol.asyncIterator](): AsyncGenerator<readonly etcd.KeyValue[]> {
     let { key } = this.#range;
-    for (let limit = PAGE_KEYS_FIRST; ;) {
-      const page = await this.#read(key, limit);
+    for (let limit = FIRST_PAGE_KEY_LIMIT; ;) {
+      const page = await this.#tryReadPage(key, limit);
       if (page === null) {
         limit = Math.ceil(limit / 16);
         continue;
@@ -47,14 +47,14 @@ export class EtcdPages {
       const last = page.kvs.at(-1);
       if (!page.more || last === undefined) return;
       key = Buffer.concat([last.key, ZERO_BYTE]);
-      const bytes = page.kvs.reduce((sum, one) => sum + one.key.length + one.value.length, 0);
-      const keysPerTargetPage = Math.ceil((page.kvs.length * PAGE_BYTES) / bytes);
+      const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+      const keysPerTargetPage = Math.ceil((page.kvs.length * TARGET_PAGE_BYTES) / bytes);
       limit = Math.min(keysPerTargetPage, 4 * limit, PAGE_KEYS_MAX);
     }
   }
 
   /** Null if the page is too large. */
-  async #read(key: Uint8Array, limit: number): Promise<etcd.RangeResponse | null> {
+  async #tryReadPage(key: Uint8Array, limit: number): Promise<etcd.RangeResponse | null> {
     const { revision } = this;
     try {
       return await this.#source.call("Range", { ...this.#range, key, limit, revision });

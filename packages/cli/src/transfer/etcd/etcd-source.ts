@@ -21,7 +21,10 @@ const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
  */
 const ATTEMPT_TIMEOUT_MS = 30_000;
 const RETRY_DELAY_MS = 100;
-const TRANSIENT: ReadonlySet<number> = new Set([etcd.Code.unavailable, etcd.Code.deadlineExceeded]);
+const TRANSIENT_CODES: ReadonlySet<number> = new Set([
+  etcd.Code.unavailable,
+  etcd.Code.deadlineExceeded,
+]);
 /**
  * gRPC metadata that makes a member without a leader fail a call at once. Otherwise a partitioned
  * member would hold each call until it times out.
@@ -54,25 +57,27 @@ export class EtcdSource {
     const { signal, timeoutMs } = this.#settings;
     const failures = new Map<string, string>();
     let deadline = Infinity;
-    for (let renewals = 0; ;) {
-      const at = this.#clientIndex;
-      const client = this.#clients[at] as etcd.EtcdClient;
-      const login = this.#loginOn(client);
+    for (let tokenRenewals = 0; ;) {
+      const clientIndex = this.#clientIndex;
+      const client = this.#clients[clientIndex] as etcd.EtcdClient;
+      const login = this.#ensureLoggedIn(client);
       try {
         await login;
         return this.#checkClusterId(client, await client.call(name, request, this.#callOptions()));
       } catch (error) {
         signal.throwIfAborted();
         if (!(error instanceof etcd.EtcdError)) throw error;
-        const shouldRenewToken = isTokenExpired(error) && renewals < 3;
-        if (!shouldRenewToken && !TRANSIENT.has(error.code)) throw error;
+        const shouldRenewToken = isTokenExpired(error) && tokenRenewals < 3;
+        if (!shouldRenewToken && !TRANSIENT_CODES.has(error.code)) throw error;
         if (this.#logins.get(client) === login) this.#logins.delete(client);
         if (shouldRenewToken) {
-          renewals += 1;
+          tokenRenewals += 1;
           continue;
         }
         failures.set(client.url, error.message);
-        if (this.#clientIndex === at) this.#clientIndex = (at + 1) % this.#clients.length;
+        if (this.#clientIndex === clientIndex) {
+          this.#clientIndex = (clientIndex + 1) % this.#clients.length;
+        }
         deadline = Math.min(deadline, performance.now() + timeoutMs);
         const hasTriedAll = failures.size === new Set(this.#settings.urls).size;
         if (hasTriedAll && performance.now() > deadline) throw unreachableError(failures);
@@ -93,18 +98,18 @@ export class EtcdSource {
     return { signal, timeoutMs: limitMs, isIdleTimeout: true, metadata: REQUIRE_LEADER };
   }
 
-  #loginOn(client: etcd.EtcdClient): Promise<void> {
+  #ensureLoggedIn(client: etcd.EtcdClient): Promise<void> {
     const { login } = this.#settings;
     if (login === null) return Promise.resolve();
-    const done =
+    const loginPromise =
       this.#logins.get(client) ??
       client
         .authenticate(login.user, login.password(), this.#callOptions())
         .catch((error: unknown) => {
           if (!String(error).endsWith("authentication is not enabled")) throw error;
         });
-    this.#logins.set(client, done);
-    return done;
+    this.#logins.set(client, loginPromise);
+    return loginPromise;
   }
 
   /**

@@ -51,7 +51,7 @@ interface FaultMissed {
 export interface FaultKind {
   readonly name: string;
   /** The range from which a fault's duration is drawn. */
-  readonly holdMs: { readonly min: number; readonly max: number };
+  readonly durationRangeMs: { readonly min: number; readonly max: number };
   /** True, or the reason why this cluster does not support the fault. */
   checkSupported(target: FaultTarget): true | string;
   /** Injects one fault, and waits until it takes effect. */

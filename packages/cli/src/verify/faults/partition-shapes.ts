@@ -20,7 +20,7 @@ export const PARTITION_SHAPES: readonly PartitionShape[] = [
   "ring",
 ];
 
-export interface PartitionedCluster {
+export interface ClusterToPartition {
   readonly leader: NodeId;
   readonly ids: readonly NodeId[];
   /** The seeded random source. */
@@ -34,7 +34,7 @@ export interface PartitionedCluster {
  */
 export function partitionOf(
   shape: PartitionShape,
-  { leader, ids, dice }: PartitionedCluster,
+  { leader, ids, dice }: ClusterToPartition,
 ): LinkCut[] | null {
   const followers = dice.shuffle(ids.filter((id) => id !== leader));
   if (followers.length === 0) return null;
@@ -44,8 +44,8 @@ export function partitionOf(
         0,
         Math.floor(ids.length / 2) - (dice.chance(0.5) ? 1 : 0),
       );
-      const side = [leader, ...followersOnLeaderSide].slice(0, ids.length - 1);
-      return cutsBetween([side, ids.filter((id) => !side.includes(id))]);
+      const leaderSide = [leader, ...followersOnLeaderSide].slice(0, ids.length - 1);
+      return cutsBetween([leaderSide, ids.filter((id) => !leaderSide.includes(id))]);
     }
     case "leader":
       return cutsBetween([[leader], followers]);
@@ -56,12 +56,15 @@ export function partitionOf(
         : cutsOneWay(affectedFollowers, [leader]);
     }
     case "bridge": {
-      const [, ...nonBridge] = followers;
-      if (nonBridge.length === 0) return null;
-      const followersOnLeaderSide = nonBridge.slice(0, Math.floor((nonBridge.length - 1) / 2));
+      const [, ...followersExceptBridge] = followers;
+      if (followersExceptBridge.length === 0) return null;
+      const followersOnLeaderSide = followersExceptBridge.slice(
+        0,
+        Math.floor((followersExceptBridge.length - 1) / 2),
+      );
       return cutsBetween([
         [leader, ...followersOnLeaderSide],
-        nonBridge.filter((id) => !followersOnLeaderSide.includes(id)),
+        followersExceptBridge.filter((id) => !followersOnLeaderSide.includes(id)),
       ]);
     }
     case "ring":
@@ -71,11 +74,11 @@ export function partitionOf(
 
 function ringCuts(ring: readonly NodeId[]): LinkCut[] | null {
   if (ring.length < 4) return null;
-  return ring.flatMap((from, at) =>
+  return ring.flatMap((from, fromIndex) =>
     ring
-      .filter((_to, toAt) => {
-        const steps = Math.abs(at - toAt);
-        return steps > 1 && steps < ring.length - 1;
+      .filter((_to, toIndex) => {
+        const distance = Math.abs(fromIndex - toIndex);
+        return distance > 1 && distance < ring.length - 1;
       })
       .map((to) => ({ from, to })),
   );

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { cutsIn, describeCuts, type LinkCut, setCuts } from "../../cluster/health/link-cuts.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
-import type { PartitionedCluster, PartitionShape } from "./partition-shapes.ts";
+import type { ClusterToPartition, PartitionShape } from "./partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
 import { Rotation } from "./rotation.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
@@ -13,19 +13,19 @@ import { scaleIfSlow } from "../../connection/connection-settings.ts";
  * An injected partition expires by itself after this time, which is longer than a run keeps any
  * partition in place.
  */
-const TTL_MS = 60_000;
-const EFFECT_WAIT_MS = 3_000;
+const PARTITION_TTL_MS = 60_000;
+const PROOF_TIMEOUT_MS = 3_000;
 const POLL_MS = 20;
 const HEAL_ATTEMPTS = 20;
 const HEAL_RETRY_MS = 100;
 
 /** Contact counts as lost after this many missed heartbeats. */
-const HEARTBEATS_MISSED = 3;
+const MISSED_HEARTBEATS_THRESHOLD = 3;
 
 /** Partitions the network by making the nodes drop messages. See {@link PartitionShape}. */
 export class PartitionFault implements FaultKind {
   readonly name = "partition";
-  readonly holdMs = { min: 500, max: 5_000 };
+  readonly durationRangeMs = { min: 500, max: 5_000 };
   readonly #shapes = new Rotation<PartitionShape>(PARTITION_SHAPES);
   #needsHealing = false;
 
@@ -41,14 +41,19 @@ export class PartitionFault implements FaultKind {
     if (leader === null || !ids.includes(leader)) {
       return { kind: "missed", shape: "any", why: "there is currently no leader" };
     }
-    const { shape, cuts } = this.#choose({ leader, ids, dice: random });
-    const missed = (why: string): FaultEvent => ({ kind: "missed", shape, why });
+    const { shape, cuts } = this.#chooseShape({ leader, ids, dice: random });
+    const missedFaultEvent = (why: string): FaultEvent => ({ kind: "missed", shape, why });
     this.#needsHealing = true;
-    const outcomes = await setCuts(target.client, target.nodes, cuts, scaleIfSlow(TTL_MS));
-    const accepted = outcomes.filter(({ error }) => error === null).length;
-    if (accepted === 0) return missed("no node accepted the fault");
-    const proof = await awaitEffect(context, leader, cuts);
-    if (proof === null) return missed("no node has reported that it lost contact");
+    const outcomes = await setCuts(
+      target.client,
+      target.nodes,
+      cuts,
+      scaleIfSlow(PARTITION_TTL_MS),
+    );
+    const acceptedCount = outcomes.filter(({ error }) => error === null).length;
+    if (acceptedCount === 0) return missedFaultEvent("no node accepted the fault");
+    const proof = await awaitProofOfPartition(context, leader, cuts);
+    if (proof === null) return missedFaultEvent("no node has reported that it lost contact");
     return {
       kind: "happened",
       shape,
@@ -62,7 +67,7 @@ export class PartitionFault implements FaultKind {
    * Picks the next partition shape that is possible with this many nodes. The loop ends, because
    * isolating the leader is always possible.
    */
-  #choose(cluster: PartitionedCluster): { shape: PartitionShape; cuts: readonly LinkCut[] } {
+  #chooseShape(cluster: ClusterToPartition): { shape: PartitionShape; cuts: readonly LinkCut[] } {
     for (;;) {
       const shape = this.#shapes.next(cluster.dice);
       const cuts = partitionOf(shape, cluster);
@@ -89,20 +94,20 @@ export class PartitionFault implements FaultKind {
  * Waits for proof of the partition: the nodes report every cut link, and either heartbeats were
  * missed on one of the leader's links or the leader has changed.
  */
-async function awaitEffect(
+async function awaitProofOfPartition(
   { target, signal }: FaultContext,
   leader: NodeId,
   cuts: readonly LinkCut[],
 ): Promise<string | null> {
-  const deadline = performance.now() + scaleIfSlow(EFFECT_WAIT_MS);
+  const deadline = performance.now() + scaleIfSlow(PROOF_TIMEOUT_MS);
   while (performance.now() < deadline && !signal.aborted) {
     const statuses = await fetchStatuses(target);
     const reported = cutsIn(statuses);
-    const inForce = cuts.filter((cut) =>
+    const activeCuts = cuts.filter((cut) =>
       reported.some(({ from, to }) => from === cut.from && to === cut.to),
     );
     const proof =
-      inForce.length < cuts.length ? null : describeLostContact(statuses, leader, inForce);
+      activeCuts.length < cuts.length ? null : describeLostContact(statuses, leader, activeCuts);
     if (proof !== null) return proof;
     await sleep(POLL_MS);
   }
@@ -136,7 +141,7 @@ function describeLostContact(
     if (receiver === undefined) continue;
     if (from === leader && receiver.leaderId !== leader) return `${to} no longer follows ${leader}`;
     const silentMs = receiver.peers.find(({ id }) => id === from)?.lastContactMs ?? 0;
-    if (silentMs > HEARTBEATS_MISSED * receiver.heartbeatIntervalMs) {
+    if (silentMs > MISSED_HEARTBEATS_THRESHOLD * receiver.heartbeatIntervalMs) {
       return `${to} has not heard from ${from} for ${Math.round(silentMs)} ms`;
     }
   }

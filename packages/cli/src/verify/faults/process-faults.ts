@@ -9,17 +9,17 @@ import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { Rotation } from "./rotation.ts";
 
 const LOCK_TIMEOUT_MS = 30_000;
-const REASON = "quorate verify";
+const STOP_REASON = "quorate verify";
 
 /** How long to wait for SIGSTOP to take effect. A process in disk I/O finishes the I/O first. */
-const STOP_WAIT_MS = 2_000;
+const SIGSTOP_WAIT_MS = 2_000;
 const POLL_MS = 5;
 
 /** Which nodes a fault targets. Fault events report this as their `shape`. */
-type VictimShape = "leader" | "follower" | "majority" | "all";
+type VictimGroup = "leader" | "follower" | "majority" | "all";
 
 /** The reason why the nodes cannot be signalled. */
-const NOT_LOCAL =
+const NOT_LOCAL_REASON =
   "its processes were not started on this machine by quorate up, so they cannot be signalled";
 
 /** The nodes that a fault targets, and their description. */
@@ -33,63 +33,69 @@ interface Victims {
  * a `missed` event and puts the group back, to be tried again later.
  */
 function nextVictims(
-  shapes: Rotation<VictimShape>,
+  victimGroups: Rotation<VictimGroup>,
   { target, random }: FaultContext,
-): FaultEvent | (Victims & { cluster: LocalCluster; shape: VictimShape }) {
+): FaultEvent | (Victims & { cluster: LocalCluster; shape: VictimGroup }) {
   const { cluster } = target;
-  const shape = shapes.next(random);
+  const shape = victimGroups.next(random);
   const chosen = chooseVictims(shape, target, random);
   if (cluster !== null && typeof chosen !== "string") return { ...chosen, cluster, shape };
-  shapes.putBack(shape);
-  return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
+  victimGroups.putBack(shape);
+  return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL_REASON };
 }
 
 /** Picks running nodes that match `shape`, or returns the reason why there are none. */
 function chooseVictims(
-  shape: VictimShape,
+  shape: VictimGroup,
   { monitor, nodes }: FaultTarget,
   random: Dice,
 ): Victims | string {
   const report = monitor.report();
   const running = report.nodes.filter((node) => node.localState === "running");
-  const ids = running.map(({ id }) => id).filter((id) => nodes.some((node) => node.id === id));
+  const runningIds = running
+    .map(({ id }) => id)
+    .filter((id) => nodes.some((node) => node.id === id));
   const leader = report.leader?.id ?? null;
   switch (shape) {
     case "leader":
-      if (leader === null || !ids.includes(leader)) return "there is currently no leader";
+      if (leader === null || !runningIds.includes(leader)) return "there is currently no leader";
       return { ids: [leader], text: `${leader}, the leader` };
     case "follower": {
-      const id = random.pick(ids.filter((one) => one !== leader));
+      const id = random.pick(runningIds.filter((one) => one !== leader));
       return id === undefined ? "no follower is running" : { ids: [id], text: `${id}, a follower` };
     }
     case "majority": {
-      const count = Math.floor(nodes.length / 2) + 1;
-      if (ids.length < count) return "fewer than a majority of nodes are running";
-      const majority = random.shuffle(ids).slice(0, count).toSorted();
+      const majoritySize = Math.floor(nodes.length / 2) + 1;
+      if (runningIds.length < majoritySize) return "fewer than a majority of nodes are running";
+      const majority = random.shuffle(runningIds).slice(0, majoritySize).toSorted();
       return { ids: majority, text: `${majority.join(", ")}, a majority` };
     }
     case "all":
-      return ids.length < nodes.length ? "not all nodes are running" : { ids, text: "all nodes" };
+      return runningIds.length < nodes.length
+        ? "not all nodes are running"
+        : { ids: runningIds, text: "all nodes" };
   }
 }
 
 /** Sends SIGKILL to the leader, a follower, a majority or all nodes. Healing restarts them. */
 export class KillFault implements FaultKind {
   readonly name = "kill";
-  readonly holdMs = { min: 200, max: 3_000 };
-  readonly #shapes = new Rotation<VictimShape>(["leader", "follower", "majority", "all"]);
+  readonly durationRangeMs = { min: 200, max: 3_000 };
+  readonly #victimGroups = new Rotation<VictimGroup>(["leader", "follower", "majority", "all"]);
   readonly #killed = new Set<NodeId>();
 
   checkSupported({ cluster }: FaultTarget): true | string {
-    return cluster === null ? NOT_LOCAL : true;
+    return cluster === null ? NOT_LOCAL_REASON : true;
   }
 
   async inject(context: FaultContext): Promise<FaultEvent> {
-    const chosen = nextVictims(this.#shapes, context);
+    const chosen = nextVictims(this.#victimGroups, context);
     if ("kind" in chosen) return chosen;
     const { cluster, shape } = chosen;
     for (const id of chosen.ids) this.#killed.add(id);
-    const killedProcesses = await Promise.all(chosen.ids.map((id) => cluster.kill(id, REASON)));
+    const killedProcesses = await Promise.all(
+      chosen.ids.map((id) => cluster.kill(id, STOP_REASON)),
+    );
     const pids = killedProcesses.flatMap((process) => (process === null ? [] : [process.pid]));
     if (pids.length < chosen.ids.length) {
       return { kind: "missed", shape, why: `not every target was running (${chosen.text})` };
@@ -119,39 +125,39 @@ async function restartNodes(cluster: LocalCluster, ids: readonly NodeId[]): Prom
     signal: null,
     onWait: () => undefined,
   });
-  await launchNodes(cluster, ids, { signal: null, rollbackReason: REASON });
+  await launchNodes(cluster, ids, { signal: null, rollbackReason: STOP_REASON });
 }
 
 /** Sends SIGSTOP to the leader or a follower, which keeps its connections but stops responding. */
 export class PauseFault implements FaultKind {
   readonly name = "pause";
-  readonly holdMs = { min: 100, max: 5_000 };
-  readonly #shapes = new Rotation<VictimShape>(["leader", "follower"]);
+  readonly durationRangeMs = { min: 100, max: 5_000 };
+  readonly #victimGroups = new Rotation<VictimGroup>(["leader", "follower"]);
   readonly #paused = new Set<NodeId>();
 
   checkSupported({ cluster }: FaultTarget): true | string {
-    return cluster === null ? NOT_LOCAL : true;
+    return cluster === null ? NOT_LOCAL_REASON : true;
   }
 
   async inject(context: FaultContext): Promise<FaultEvent> {
-    const chosen = nextVictims(this.#shapes, context);
+    const chosen = nextVictims(this.#victimGroups, context);
     if ("kind" in chosen) return chosen;
     const { cluster, shape } = chosen;
-    const stopped: string[] = [];
+    const proofTexts: string[] = [];
     for (const id of chosen.ids) {
       this.#paused.add(id);
       const process = cluster.signal(id, "SIGSTOP");
-      const deadline = performance.now() + STOP_WAIT_MS;
+      const deadline = performance.now() + SIGSTOP_WAIT_MS;
       while (cluster.node(id).state === "running" && performance.now() < deadline) {
         await sleep(POLL_MS);
       }
       if (process === null || cluster.node(id).state !== "paused") {
         return { kind: "missed", shape, why: `${id} did not stop on SIGSTOP` };
       }
-      stopped.push(`pid ${process.pid} stopped`);
+      proofTexts.push(`pid ${process.pid} stopped`);
     }
     const text = `paused ${chosen.text}`;
-    return { kind: "happened", shape, nodes: chosen.ids, text, proof: stopped.join(", ") };
+    return { kind: "happened", shape, nodes: chosen.ids, text, proof: proofTexts.join(", ") };
   }
 
   heal({ cluster }: FaultTarget): Promise<void> {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 import { until } from "@quorate/testkit/eventually";
-import { GENEROUS_MS } from "@quorate/testkit/manual-time";
+import { GENEROUS_TIMEOUT_MS } from "@quorate/testkit/manual-time";
 import { LARGE_REVISIONS_CAPABILITY, type ReadEntriesReply } from "@quorate/wire";
 import { cluster, refusal } from "../../../../client/test/scripted-node.ts";
 import { clusterSource } from "../../../src/archive/writer/cluster-source.ts";
@@ -24,7 +24,7 @@ async function createSource(t: TestContext, next: () => Partial<ReadEntriesReply
   }
   const client = new QuorateClient({ endpoints: scripted.endpoints, credentials: false });
   t.after(() => client.close());
-  return clusterSource(client, GENEROUS_MS);
+  return clusterSource(client, GENEROUS_TIMEOUT_MS);
 }
 
 test("archiver: when one node has compacted the needed log entries, they are read from another member of the same cluster", async (t) => {

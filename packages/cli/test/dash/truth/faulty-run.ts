@@ -80,17 +80,17 @@ export class FaultyRun {
     const { ids } = real.cluster;
     for (const id of ids) await this.#follower.read(id, real.inspect(id));
     const { records, entryAt } = this.#follower;
-    const events = records.flatMap((record) => record.events.slice(-200));
+    const events = records.flatMap((record) => record.detailedEvents.slice(-200));
     events.sort((one, other) => one.atMs - other.atMs);
     const cut = { state: "cut", delayMs: null, lossRate: 0, perSecond: null } as const;
     const linkOf = (from: NodeId, to: NodeId): SceneLink[] =>
       this.isCut(from, to) ? [{ from, to, ...cut }] : [];
     return buildLiveFrame(
-      { events, entryAt, problem: null },
+      { events, entryAt, missingMessagesNotice: null },
       {
         nowMs: real.nowMs,
         messageDelayMs: FLIGHT_MS,
-        nodes: ids.map((id) => ({ id, absence: real.cluster.isUp(id) ? null : "down" })),
+        nodes: ids.map((id) => ({ id, unavailableReason: real.cluster.isUp(id) ? null : "down" })),
         links: ids.flatMap((from) => ids.flatMap((to) => linkOf(from, to))),
         selectedId: null,
       },

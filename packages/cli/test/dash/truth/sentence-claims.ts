@@ -171,7 +171,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   "NODE is asked for a read.* asks NODE": (run, id, to) =>
     sent(run, id, to, ({ type }) => type === "ReadIndex"),
   "NODE can answer the read": (run, id) =>
-    run.reads.some((one) => one.id === id && one.read.answeredAt !== null),
+    run.reads.some((one) => one.id === id && one.read.answeredAtIndex !== null),
   "NODE does not answer the read": (run, id) =>
     run.reads.some((one) => one.id === id && one.read.isAborted),
 };

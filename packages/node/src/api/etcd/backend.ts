@@ -21,7 +21,7 @@ export class Backend {
    * The newest revision in any reply. It can exceed the store's, because a follower replies to a
    * forwarded write before applying it.
    */
-  #repliedRevision = 0;
+  #newestRepliedRevision = 0;
 
   constructor(parts: NodeParts) {
     this.parts = parts;
@@ -36,7 +36,7 @@ export class Backend {
    * least this revision.
    */
   get revision(): number {
-    return Math.max(this.parts.store.revision, this.#repliedRevision);
+    return Math.max(this.parts.store.revision, this.#newestRepliedRevision);
   }
 
   header(revision: number = this.revision): ResponseHeader {
@@ -74,7 +74,7 @@ export class Backend {
     const { parts } = this;
     const channel = this.#channels.getOrCreate(caller);
     const onRevision = (revision: number): void => {
-      this.#repliedRevision = Math.max(this.#repliedRevision, revision);
+      this.#newestRepliedRevision = Math.max(this.#newestRepliedRevision, revision);
     };
     const sender = new Sender({ parts, caller, connection, channel, onRevision });
     this.#senders.set(caller, sender);

@@ -19,19 +19,19 @@ interface ConnectionCallers {
    * The callers that use a token, keyed by password version. That number identifies one password of
    * one user, so all tokens obtained with that password map to the same caller.
    */
-  readonly byPassword: Map<number, Caller>;
+  readonly byPasswordVersion: Map<number, Caller>;
 }
 
 /** Identifies the sender of each call: by its token, or else by its connection's certificate. */
 export class Callers {
-  readonly #parts: NodeParts;
+  readonly #nodeParts: NodeParts;
   /** Null if the node has no TLS certificate. Such a node never has authentication enabled. */
   readonly #tokens: Tokens | null;
   readonly #byConnection = new WeakMap<ClientConnection, ConnectionCallers>();
 
   constructor(parts: NodeParts) {
     const { clusterId, tls, driver, wallMs } = parts;
-    this.#parts = parts;
+    this.#nodeParts = parts;
     this.#tokens =
       tls === null
         ? null
@@ -59,7 +59,7 @@ export class Callers {
   find(connection: ClientConnection, token: string | null): Caller | null {
     const callers = this.#callersFor(connection);
     if (token === null) return callers.defaultCaller;
-    const { policy } = this.#parts.service.access;
+    const { policy } = this.#nodeParts.service.access;
     const principal = connection.isEncrypted ? (this.#tokens?.principalOf(token) ?? null) : null;
     if (principal === null) {
       // As in etcd, a token means nothing while authentication is disabled.
@@ -74,13 +74,13 @@ export class Callers {
   }
 
   /** Whether {@link find} can resolve the token without verifying its signature. */
-  isCached(token: string): boolean {
+  isTokenCached(token: string): boolean {
     return this.#tokens?.isCached(token) ?? true;
   }
 
   /** The user or host whose share of the node's memory budget pays for the caller's requests. */
   budgetOwnerOf(caller: Caller): Owner {
-    return budgetOwner(caller, this.#parts.service.access.policy);
+    return budgetOwner(caller, this.#nodeParts.service.access.policy);
   }
 
   /** Call once a password has been accepted. Returns a token for its user. */
@@ -95,9 +95,9 @@ export class Callers {
     let callers = this.#byConnection.get(connection);
     if (callers === undefined) {
       const { address, isEncrypted, identity } = connection;
-      const { access } = this.#parts.service;
+      const { access } = this.#nodeParts.service;
       const defaultCaller = access.identify({ name: "etcd", address, isEncrypted }, identity);
-      callers = { defaultCaller, byPassword: new Map() };
+      callers = { defaultCaller, byPasswordVersion: new Map() };
       this.#byConnection.set(connection, callers);
     }
     return callers;
@@ -105,14 +105,14 @@ export class Callers {
 }
 
 function getOrAddCaller(
-  { defaultCaller, byPassword }: ConnectionCallers,
+  { defaultCaller, byPasswordVersion }: ConnectionCallers,
   principal: Principal | null,
 ): Caller {
   const { version } = passwordCredential(principal);
-  let caller = byPassword.get(version);
+  let caller = byPasswordVersion.get(version);
   if (caller === undefined) {
     caller = { ...defaultCaller, principal, node: null };
-    byPassword.set(version, caller);
+    byPasswordVersion.set(version, caller);
   }
   return caller;
 }

@@ -8,7 +8,7 @@ export function etcdError(code: number, text: string): EtcdError {
 }
 
 /** A write that fails with this may have taken effect. */
-export function timedOut(): EtcdError {
+export function timedOutError(): EtcdError {
   return etcdError(Code.unavailable, "request timed out");
 }
 
@@ -30,9 +30,13 @@ type RefusalKind = "transient" | "recorded" | "other";
  */
 type RefusalMapping = readonly [kind: RefusalKind, status: number, text: string | null];
 
-const ANONYMOUS: RefusalMapping = ["other", Code.invalidArgument, "user name is empty"];
+const ANONYMOUS_CALLER_MAPPING: RefusalMapping = [
+  "other",
+  Code.invalidArgument,
+  "user name is empty",
+];
 
-const REFUSALS: Readonly<Record<RequestErrorCode, RefusalMapping>> = {
+const REFUSAL_MAPPINGS: Readonly<Record<RequestErrorCode, RefusalMapping>> = {
   notLeader: ["transient", Code.unavailable, "leader changed"],
   noLeader: ["transient", Code.unavailable, "no leader"],
   leadershipLost: ["transient", Code.unavailable, "leader changed"],
@@ -72,7 +76,7 @@ const REFUSALS: Readonly<Record<RequestErrorCode, RefusalMapping>> = {
 };
 
 export function refusalKind(code: RequestErrorCode): RefusalKind {
-  return REFUSALS[code][0];
+  return REFUSAL_MAPPINGS[code][0];
 }
 
 export function toGrpcStatus(
@@ -80,7 +84,8 @@ export function toGrpcStatus(
   caller: Caller | undefined,
 ): readonly [code: number, text: string] {
   if (reason === "tooManyLeases") return [Code.resourceExhausted, `quorate: ${message}`];
-  const [, status, text] = code === "unauthenticated" ? unauthenticated(caller) : REFUSALS[code];
+  const [, status, text] =
+    code === "unauthenticated" ? unauthenticatedMapping(caller) : REFUSAL_MAPPINGS[code];
   return [status, text === null ? `quorate: ${message}` : `etcdserver: ${text}`];
 }
 
@@ -89,11 +94,11 @@ export function toGrpcStatus(
  * again with their password. Anonymous callers and certificate users cannot do that, so they get
  * other errors.
  */
-function unauthenticated(caller: Caller | undefined): RefusalMapping {
+function unauthenticatedMapping(caller: Caller | undefined): RefusalMapping {
   const principal = caller?.principal;
-  if (principal === null) return ANONYMOUS;
+  if (principal === null) return ANONYMOUS_CALLER_MAPPING;
   const isCertificate = principal?.kind === "user" && principal.credential.kind !== "password";
-  return isCertificate ? REFUSALS.permissionDenied : REFUSALS.unauthenticated;
+  return isCertificate ? REFUSAL_MAPPINGS.permissionDenied : REFUSAL_MAPPINGS.unauthenticated;
 }
 
 /** A native request's failure, as etcd reports it. */

@@ -1,5 +1,5 @@
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import type { Account, Shortfall } from "../../budget/account.ts";
+import type { Account, MemoryRefusal } from "../../budget/account.ts";
 import type { MemoryUse } from "../../budget/shares.ts";
 
 /**
@@ -25,7 +25,12 @@ export class MemoryCharge {
    * Releases the current charge, then charges `bytes` if the budget allows it. Returns null on
    * success. Otherwise returns the shortfall, and nothing is charged any more.
    */
-  trySet(account: Account, use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
+  trySet(
+    account: Account,
+    use: MemoryUse,
+    bytes: number,
+    isEssential = false,
+  ): MemoryRefusal | null {
     this.release();
     const shortfall = account.tryCharge(use, bytes, isEssential);
     this.#account = account;
@@ -46,9 +51,9 @@ export class MemoryCharge {
  * memory budget.
  */
 export class ShortfallError extends EtcdError {
-  readonly shortfall: Shortfall;
+  readonly shortfall: MemoryRefusal;
 
-  constructor(shortfall: Shortfall) {
+  constructor(shortfall: MemoryRefusal) {
     super(Code.resourceExhausted, `quorate: ${shortfall.message}`);
     this.shortfall = shortfall;
   }

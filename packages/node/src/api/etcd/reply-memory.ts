@@ -1,6 +1,6 @@
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import type { Reservation, Shortfall } from "../../budget/account.ts";
-import { timedOut } from "./errors.ts";
+import type { Reservation, MemoryRefusal } from "../../budget/account.ts";
+import { timedOutError } from "./errors.ts";
 import type { Call } from "./rpc.ts";
 
 /** A reply up to this size needs no reservation, because a connection may always hold that much. */
@@ -59,27 +59,29 @@ export class ReplyMemory {
   }
 
   /**
-   * Releases the reservation, and waits for a new one of `bytes`. `progress` returns a counter that
-   * changes when the client reads earlier replies, which frees memory. So if the counter has
-   * changed during the wait, a refused reservation is retried. There is no retry if `bytes` would
-   * not fit even with those replies freed.
+   * Releases the reservation, and waits for a new one of `bytes`. `clientReadProgress` returns a
+   * counter that changes when the client reads earlier replies, which frees memory. So if the
+   * counter has changed during the wait, a refused reservation is retried. There is no retry if
+   * `bytes` would not fit even with those replies freed.
    * @throws EtcdError
    */
-  async awaitReservation(bytes: number, progress: () => number = () => 0): Promise<void> {
+  async awaitReservation(bytes: number, clientReadProgress: () => number = () => 0): Promise<void> {
     const call = this.#call;
     for (;;) {
       this.release();
-      const progressBefore = progress();
-      const { promise, resolve } = Promise.withResolvers<Shortfall | null>();
+      const progressBefore = clientReadProgress();
+      const { promise, resolve } = Promise.withResolvers<MemoryRefusal | null>();
       this.#reservation = call.account.reserve("replies", bytes, resolve);
       if (this.#reservation.isGranted) resolve(null);
       const stopListening = call.onEnd(() => resolve(null));
       const shortfall = await promise;
       stopListening();
-      if (call.isEnded) throw timedOut();
+      if (call.isEnded) throw timedOutError();
       if (shortfall === null) break;
       const isTooLarge = shortfall.code === "tooLarge";
-      if (bytes <= call.account.attainableBytes && progress() !== progressBefore) continue;
+      if (bytes <= call.account.attainableBytes && clientReadProgress() !== progressBefore) {
+        continue;
+      }
       // Clients retry after `ResourceExhausted`, so a reply that can never fit gets another code.
       const code = isTooLarge ? Code.invalidArgument : Code.resourceExhausted;
       throw new EtcdError(code, `quorate: ${shortfall.message}`);

@@ -98,7 +98,7 @@ export interface ResponseStream<Response> {
   end(error?: EtcdError): void;
 }
 
-export interface RequestMemory {
+export interface RequestMemoryCharge {
   release(): void;
 }
 
@@ -108,7 +108,7 @@ export interface RequestStream<Request> {
    * Receives one request. Its size counts against the memory budget until `memory` is released or
    * the call ends.
    */
-  onRequest(request: Request, memory?: RequestMemory): void;
+  onRequest(request: Request, memory?: RequestMemoryCharge): void;
   /** The client sends no more requests, but still reads. */
   onHalfClose(): void;
 }

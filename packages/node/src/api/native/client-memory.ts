@@ -1,6 +1,6 @@
 import type { Connection } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
-import type { Account, Reservation, Shortfall } from "../../budget/account.ts";
+import type { Account, Reservation, MemoryRefusal } from "../../budget/account.ts";
 import type { MemoryBudget } from "../../budget/memory-budget.ts";
 import type { Owner, MemoryUse } from "../../budget/shares.ts";
 import { connectionBytes } from "../../budget/socket-sizes.ts";
@@ -12,12 +12,12 @@ import type { CallerMemory } from "../../service/request-context.ts";
  * charged for each connection covers it. Such output is usually sent within the same event loop
  * iteration.
  */
-export const QUEUED_MIN_BYTES = 4096;
+export const UNCHARGED_QUEUE_BYTES = 4096;
 /**
  * The interval at which a connection's buffer sizes are polled. They can change without any event:
  * when the kernel takes the last queued output, and when a paused socket buffers more input.
  */
-const RECOUNT_MS = 100;
+const RECOUNT_INTERVAL_MS = 100;
 
 /**
  * How long a lease holder's request may wait for memory. It is short, because lease renewals may be
@@ -31,10 +31,10 @@ const LEASE_HOLDER_WAIT_MS = 250;
  */
 const FAIL_FAST_MS = 1000;
 /**
- * How much input a socket may buffer while reading is paused. `mayPause` uses this to limit all
- * paused connections together to an eighth of the users' memory pool.
+ * How much input a socket may buffer while reading is paused. `mayPauseReading` uses this to limit
+ * all paused connections together to an eighth of the users' memory pool.
  */
-const PAUSED_BYTES: number = 160 * 1024;
+const PAUSED_INPUT_MAX_BYTES: number = 160 * 1024;
 
 export interface ClientMemoryOptions {
   readonly connection: Pick<
@@ -73,16 +73,16 @@ export class ClientMemory implements CallerMemory {
   }
 
   /** Whether reading may pause while a frame waits for its memory. */
-  get mayPause(): boolean {
+  get mayPauseReading(): boolean {
     const { waitingCount, capacityBytes } = this.#options.budget.users;
-    return this.#waitMaxMs() === null && waitingCount * PAUSED_BYTES <= capacityBytes / 8;
+    return this.#waitMaxMs() === null && waitingCount * PAUSED_INPUT_MAX_BYTES <= capacityBytes / 8;
   }
 
   noteRefusal(): void {
     this.#lastRefusalAtMs = this.#options.clock.nowMs();
   }
 
-  tryCharge(use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
+  tryCharge(use: MemoryUse, bytes: number, isEssential = false): MemoryRefusal | null {
     return this.account.tryCharge(use, bytes, isEssential);
   }
 
@@ -97,39 +97,39 @@ export class ClientMemory implements CallerMemory {
   reserve(
     use: MemoryUse,
     bytes: number,
-    done: (shortfall: Shortfall | null) => void,
+    done: (shortfall: MemoryRefusal | null) => void,
     isEssential = false,
   ): Reservation {
     const { clock } = this.#options;
-    const onDecided = (shortfall: Shortfall | null): void => {
+    const onDecided = (shortfall: MemoryRefusal | null): void => {
       if (shortfall !== null) this.noteRefusal();
       done(shortfall);
     };
     const reservation = this.account.reserve(use, bytes, onDecided, isEssential);
     const waitMs = reservation.isGranted ? null : this.#waitMaxMs();
-    if (waitMs !== null) clock.after(waitMs, () => reservation.decide());
+    if (waitMs !== null) clock.after(waitMs, () => reservation.grantOrRefuseNow());
     return reservation;
   }
 
   /** Call when the connection's buffers may have changed. */
-  recount(): void {
+  recountBuffers(): void {
     const { connection, clock } = this.#options;
     const { account } = this;
     if (account.isClosed) return;
     const { inboundBytes, queuedBytes: allQueuedBytes, isPaused } = connection;
-    const queuedBytes = allQueuedBytes < QUEUED_MIN_BYTES ? 0 : allQueuedBytes;
-    const [moreInbound, moreQueued] = [
+    const queuedBytes = allQueuedBytes < UNCHARGED_QUEUE_BYTES ? 0 : allQueuedBytes;
+    const [inboundDeltaBytes, queuedDeltaBytes] = [
       inboundBytes - this.#inboundBytes,
       queuedBytes - this.#queuedBytes,
     ];
     this.#inboundBytes = inboundBytes;
     this.#queuedBytes = queuedBytes;
-    if (moreInbound !== 0) account.charge("requests", moreInbound);
-    if (moreQueued !== 0) account.charge("replies", moreQueued);
+    if (inboundDeltaBytes !== 0) account.charge("requests", inboundDeltaBytes);
+    if (queuedDeltaBytes !== 0) account.charge("replies", queuedDeltaBytes);
     // While the node has paused reading, the client does not count as stalled.
     if (isPaused && queuedBytes === 0) account.noteProgress();
     if (isPaused || queuedBytes > 0) {
-      this.#recountTimer ??= clock.after(RECOUNT_MS, this.#onRecountTimer);
+      this.#recountTimer ??= clock.after(RECOUNT_INTERVAL_MS, this.#onRecountTimer);
     }
   }
 
@@ -140,7 +140,7 @@ export class ClientMemory implements CallerMemory {
 
   readonly #onRecountTimer = (): void => {
     this.#recountTimer = null;
-    this.recount();
+    this.recountBuffers();
   };
 
   /** How long a request may wait for memory. Null: as long as the budget allows. */
@@ -157,15 +157,15 @@ export class ClientMemory implements CallerMemory {
 export class MemoryWait {
   readonly #memory: Pick<Account, "reserve">;
   readonly #use: MemoryUse;
-  readonly #wake: (shortfall: Shortfall | null) => void;
+  readonly #wake: (shortfall: MemoryRefusal | null) => void;
   #reservation: Reservation | null = null;
   #reservedBytes = 0;
-  #shortfall: Shortfall | null = null;
+  #shortfall: MemoryRefusal | null = null;
 
   constructor(
     memory: Pick<Account, "reserve">,
     use: MemoryUse,
-    wake: (shortfall: Shortfall | null) => void,
+    wake: (shortfall: MemoryRefusal | null) => void,
   ) {
     this.#memory = memory;
     this.#use = use;
@@ -173,7 +173,7 @@ export class MemoryWait {
   }
 
   /** If this returns `wait`, call it again once `wake` has been called. */
-  ask(bytes: number): "granted" | "wait" | Shortfall {
+  requestMemory(bytes: number): "granted" | "wait" | MemoryRefusal {
     if (this.#reservation?.isGranted === true && bytes > 2 * this.#reservedBytes) this.cancel();
     if (this.#reservation === null) this.#reservedBytes = bytes;
     this.#reservation ??= this.#memory.reserve(this.#use, bytes, (shortfall) => {

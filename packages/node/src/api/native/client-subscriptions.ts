@@ -20,13 +20,13 @@ export interface ClientSubscriptionsOptions {
   readonly supportsAccessControl: boolean;
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** A message of the stream could not be encoded. */
-  readonly fail: (requestId: RequestId, error: unknown) => void;
+  readonly onEncodeError: (requestId: RequestId, error: unknown) => void;
 }
 
 /** The subscriptions of one connection. */
 export class ClientSubscriptions implements StreamSink {
   readonly #options: ClientSubscriptionsOptions;
-  readonly #streams = new Map<RequestId, OpenSubscription>();
+  readonly #subscriptions = new Map<RequestId, OpenSubscription>();
 
   constructor(options: ClientSubscriptionsOptions) {
     this.#options = options;
@@ -47,32 +47,32 @@ export class ClientSubscriptions implements StreamSink {
     }
     // A subscription may use the memory budget's reserve, because an operator must be able to
     // inspect a node whose budget is full.
-    const shortfall = this.#options.memory.tryCharge("watches", SUBSCRIPTION_BYTES, true);
-    if (shortfall !== null) {
+    const memoryRefusal = this.#options.memory.tryCharge("watches", SUBSCRIPTION_BYTES, true);
+    if (memoryRefusal !== null) {
       subscription.end();
-      refuse(requestId, shortfall);
+      refuse(requestId, memoryRefusal);
       return;
     }
-    this.#streams.set(requestId, subscription);
+    this.#subscriptions.set(requestId, subscription);
     subscription.start();
   }
 
   send(message: StreamMessage): void {
-    const { connection, supportsAccessControl, fail } = this.#options;
+    const { connection, supportsAccessControl, onEncodeError } = this.#options;
     const decodable = supportsAccessControl ? message : withoutAuditEvents(message);
-    if (decodable === null || !this.#streams.has(message.requestId)) return;
+    if (decodable === null || !this.#subscriptions.has(message.requestId)) return;
     try {
       connection.send(decodable);
-      this.#options.memory.recount();
+      this.#options.memory.recountBuffers();
     } catch (error) {
       this.cancel(message.requestId);
-      fail(message.requestId, error);
+      onEncodeError(message.requestId, error);
     }
   }
 
   /** Ends the subscriptions whose caller has lost the right to them. */
-  recheck(): void {
-    for (const [requestId, subscription] of this.#streams) {
+  endUnauthorized(): void {
+    for (const [requestId, subscription] of this.#subscriptions) {
       const refusal = subscription.recheck();
       if (refusal === null) continue;
       this.cancel(requestId);
@@ -81,27 +81,27 @@ export class ClientSubscriptions implements StreamSink {
   }
 
   /** Call when the connection has drained. */
-  drained(): void {
-    for (const subscription of this.#streams.values()) subscription.onDrain();
+  onDrain(): void {
+    for (const subscription of this.#subscriptions.values()) subscription.onDrain();
   }
 
   cancel(requestId: RequestId): void {
-    const subscription = this.#streams.get(requestId);
-    if (this.#streams.delete(requestId)) {
+    const subscription = this.#subscriptions.get(requestId);
+    if (this.#subscriptions.delete(requestId)) {
       this.#options.memory.release("watches", SUBSCRIPTION_BYTES);
     }
     subscription?.end();
   }
 
   close(): void {
-    for (const requestId of this.#streams.keys()) this.cancel(requestId);
+    for (const requestId of this.#subscriptions.keys()) this.cancel(requestId);
   }
 
   #checkNewStream(requestId: RequestId): Refusal | null {
-    if (this.#streams.has(requestId)) {
+    if (this.#subscriptions.has(requestId)) {
       return { code: "invalid", message: `stream ${requestId} is already open` };
     }
-    if (this.#streams.size < LIMITS.subscriptions.value) return null;
+    if (this.#subscriptions.size < LIMITS.subscriptions.value) return null;
     return {
       code: "invalid",
       message: `a connection can have at most ${LIMITS.subscriptions.value} streams`,

@@ -9,7 +9,7 @@ import type { ReplyQueue } from "./reply-queue.ts";
 import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
 
 /** The memory that one watch takes, as measured, excluding its keys. */
-const WATCH_BYTES = 2560;
+const WATCH_OVERHEAD_BYTES = 2560;
 
 /**
  * The memory that must be free before a message is built. It is enough for a full batch of events.
@@ -17,7 +17,7 @@ const WATCH_BYTES = 2560;
  */
 const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
-const MESSAGE_MIN_BYTES = 1024;
+const MESSAGE_MIN_CHARGE_BYTES = 1024;
 /**
  * One message of events can be addressed to at most this many additional watches. The client
  * creates records for all of them before the application can consume any, so this bounds the
@@ -41,17 +41,18 @@ export interface ClientWatchesOptions {
 }
 
 /**
- * The watches of one connection. Backpressure: events are built one message at a time, once the client has
- * read the previous ones and the memory budget has room. Until then a watch holds only its position.
+ * The watches of one connection. Backpressure: events are built one message at a time, once the
+ * client has read the previous ones and the memory budget has room. Until then a watch holds only
+ * its position.
  */
 export class ClientWatches implements WatchSink, ReplySource {
   readonly #options: ClientWatchesOptions;
   readonly #memoryWait: MemoryWait;
   readonly #watches = new Map<RequestId, RevocableWatch>();
   /** Watches that may have events, in round-robin order. */
-  readonly #ready = new Set<RequestId>();
+  readonly #readyWatchIds = new Set<RequestId>();
   /** Reused between calls: a new iterator would scan all deleted entries again. */
-  #cursor = this.#ready.values();
+  #readyIterator = this.#readyWatchIds.values();
   /**
    * The watch to serve next. Its turn came while recipients were added to the last message, but it
    * could not join them.
@@ -70,17 +71,17 @@ export class ClientWatches implements WatchSink, ReplySource {
     const { requestId } = request;
     const watch =
       this.#checkNewWatch(requestId) ??
-      service.progress.refusal() ??
+      service.progress.readRefusal() ??
       service.watch(request, context, this);
     if ("code" in watch) {
       refuse(requestId, watch);
       return;
     }
-    const shortfall = memory.tryCharge("watches", watchBytes(watch.request));
-    if (shortfall !== null) {
+    const memoryRefusal = memory.tryCharge("watches", watchBytes(watch.request));
+    if (memoryRefusal !== null) {
       this.#dequeue(requestId);
       watch.close();
-      refuse(requestId, shortfall);
+      refuse(requestId, memoryRefusal);
       return;
     }
     this.#watches.set(requestId, watch);
@@ -101,9 +102,9 @@ export class ClientWatches implements WatchSink, ReplySource {
    * keeping up with the cluster. Undelivered events are not sent.
    */
   recheck(): void {
-    const stuckRefusal = this.#options.service.progress.refusal();
+    const laggingMemberRefusal = this.#options.service.progress.readRefusal();
     for (const [requestId, watch] of this.#watches) {
-      const refusal = watch.recheck() ?? stuckRefusal;
+      const refusal = watch.recheck() ?? laggingMemberRefusal;
       if (refusal === null) continue;
       this.cancel(requestId);
       this.#options.refuse(requestId, refusal);
@@ -113,33 +114,34 @@ export class ClientWatches implements WatchSink, ReplySource {
   close(): void {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
-    this.#ready.clear();
+    this.#readyWatchIds.clear();
     this.#nextToServe = null;
     this.#memoryWait.cancel();
     this.#options.scheduler.remove(this);
   }
 
   ready({ request }: Watcher): void {
-    this.#ready.add(request.requestId);
+    this.#readyWatchIds.add(request.requestId);
     this.#options.scheduler.add(this);
   }
 
   /** Call when the connection has drained. */
   drained(): void {
-    if (this.#ready.size > 0) this.#options.scheduler.add(this);
+    if (this.#readyWatchIds.size > 0) this.#options.scheduler.add(this);
   }
 
   sendNext(): number {
     const { replies, scheduler, refuse } = this.#options;
-    if (this.#ready.size === 0 || !replies.isWritable()) {
+    if (this.#readyWatchIds.size === 0 || !replies.isWritable()) {
       this.#memoryWait.cancel();
       return 0;
     }
-    const memory = this.#requestMemory();
-    if (memory === "wait") return 0;
+    const memoryOutcome = this.#requestMemory();
+    if (memoryOutcome === "wait") return 0;
     const requestId = this.#takeReady();
     if (requestId === null) return 0;
-    const message = memory === "granted" ? (this.#watches.get(requestId)?.next() ?? null) : memory;
+    const message =
+      memoryOutcome === "granted" ? (this.#watches.get(requestId)?.next() ?? null) : memoryOutcome;
     let bytes = 0;
     if (message !== null && "code" in message) {
       this.cancel(requestId);
@@ -149,8 +151,8 @@ export class ClientWatches implements WatchSink, ReplySource {
         this.#options.sharesEvents ? this.#withExtraRecipients(message) : message,
       );
     }
-    if (this.#ready.size > 0) scheduler.add(this);
-    return Math.max(bytes, MESSAGE_MIN_BYTES);
+    if (this.#readyWatchIds.size > 0) scheduler.add(this);
+    return Math.max(bytes, MESSAGE_MIN_CHARGE_BYTES);
   }
 
   /**
@@ -166,9 +168,9 @@ export class ClientWatches implements WatchSink, ReplySource {
       this.#memoryWait.cancel();
       return "granted";
     }
-    const result = this.#memoryWait.ask(bytes);
+    const result = this.#memoryWait.requestMemory(bytes);
     const isFinal = typeof result === "string" || bytes > account.attainableBytes;
-    return isFinal ? result : this.#memoryWait.ask(bytes);
+    return isFinal ? result : this.#memoryWait.requestMemory(bytes);
   }
 
   /**
@@ -180,8 +182,8 @@ export class ClientWatches implements WatchSink, ReplySource {
     while (alsoFor.length < EXTRA_RECIPIENTS_MAX) {
       const requestId = this.#takeReady();
       if (requestId === null) break;
-      if (this.#watches.get(requestId)?.share(message) !== true) {
-        this.#ready.add(requestId);
+      if (this.#watches.get(requestId)?.advanceIfNext(message) !== true) {
+        this.#readyWatchIds.add(requestId);
         this.#nextToServe = requestId;
         break;
       }
@@ -191,18 +193,18 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   #takeReady(): RequestId | null {
-    if (this.#ready.size === 0) return null;
-    let requestId = this.#nextToServe ?? this.#cursor.next().value;
+    if (this.#readyWatchIds.size === 0) return null;
+    let requestId = this.#nextToServe ?? this.#readyIterator.next().value;
     if (requestId === undefined) {
-      this.#cursor = this.#ready.values();
-      requestId = this.#cursor.next().value;
+      this.#readyIterator = this.#readyWatchIds.values();
+      requestId = this.#readyIterator.next().value;
     }
     if (requestId !== undefined) this.#dequeue(requestId);
     return requestId ?? null;
   }
 
   #dequeue(requestId: RequestId): void {
-    this.#ready.delete(requestId);
+    this.#readyWatchIds.delete(requestId);
     if (this.#nextToServe === requestId) this.#nextToServe = null;
   }
 
@@ -223,5 +225,5 @@ export class ClientWatches implements WatchSink, ReplySource {
  * in the index of all watches.
  */
 function watchBytes({ key, rangeEnd }: WatchRequest): number {
-  return WATCH_BYTES + 3 * (key.length + rangeEnd.length);
+  return WATCH_OVERHEAD_BYTES + 3 * (key.length + rangeEnd.length);
 }

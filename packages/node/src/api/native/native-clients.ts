@@ -17,13 +17,13 @@ export class NativeClients {
   readonly readScheduler: ReadScheduler;
   readonly #budget: MemoryBudget;
   readonly #clock: Clock;
-  readonly #clients: PortClients;
+  readonly #connectionSlots: PortClients;
 
   constructor(budget: MemoryBudget, clock: Clock, connectionsMax: number) {
     this.readScheduler = new ReadScheduler(clock);
     this.#budget = budget;
     this.#clock = clock;
-    this.#clients = new PortClients(connectionsMax);
+    this.#connectionSlots = new PortClients(connectionsMax);
   }
 
   limits(hasTls: boolean): UnauthenticatedLimits {
@@ -36,27 +36,27 @@ export class NativeClients {
    */
   admits(owner: Owner, isEncrypted: boolean): boolean {
     const bytes = connectionBytes(isEncrypted);
-    return this.#clients.admits(owner) && hasMemoryToConnect(this.#budget, owner, bytes);
+    return this.#connectionSlots.admits(owner) && hasMemoryToConnect(this.#budget, owner, bytes);
   }
 
   /**
-   * Checks whether a connection may count against `to` instead of `from`, as happens at a login.
-   * The new owner needs the same capacity as for a new connection. If another node uses the
+   * Checks whether a connection may count against `newOwner` instead of `oldOwner`, as happens at a
+   * login. The new owner needs the same capacity as for a new connection. If another node uses the
    * connection to forward requests, only memory is checked. Returns the refusal, or null if the
    * change is allowed.
    */
   checkOwnerChange(
-    from: Owner,
-    to: Owner,
+    oldOwner: Owner,
+    newOwner: Owner,
     isEncrypted: boolean,
     isForwardingLink: boolean,
   ): Refusal | null {
-    if (from.name === to.name) return null;
+    if (oldOwner.name === newOwner.name) return null;
     const hasCapacity = isForwardingLink
-      ? hasMemoryToConnect(this.#budget, to, connectionBytes(isEncrypted), true)
-      : this.admits(to, isEncrypted);
+      ? hasMemoryToConnect(this.#budget, newOwner, connectionBytes(isEncrypted), true)
+      : this.admits(newOwner, isEncrypted);
     if (hasCapacity) return null;
-    const message = `the node has no room for another connection of ${to.name}: close some connections, or use another node`;
+    const message = `the node has no room for another connection of ${newOwner.name}: close some connections, or use another node`;
     return { code: "overloaded", message };
   }
 
@@ -76,10 +76,10 @@ export class NativeClients {
         connection.destroy(new ConnectionError("overflow", connection.remoteAddress, { message })),
     };
     connection.onceClosed(() => {
-      this.#clients.remove(client);
+      this.#connectionSlots.remove(client);
       memory.close();
     });
-    this.#clients.add(client);
+    this.#connectionSlots.add(client);
     return memory;
   }
 }

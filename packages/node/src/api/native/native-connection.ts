@@ -33,13 +33,13 @@ import type { Refusal } from "../../service/refusal.ts";
 import {
   type Effect,
   failedReplyRefusal,
-  checkReplyLength,
+  checkReplyFitsOlderClient,
   overflowRefusal,
 } from "./reply-failure.ts";
 import type { UnaryRequest } from "../../service/request-router.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ClientSubscriptions } from "./client-subscriptions.ts";
-import { withOlderCode } from "./older-clients.ts";
+import { withLegacyErrorCode } from "./older-clients.ts";
 import { type AdmittedRequest, RequestGate } from "./request-gate.ts";
 import { RequestTimer } from "./request-timer.ts";
 import { budgetOwner } from "../../service/access/budget-owner.ts";
@@ -72,13 +72,13 @@ export interface NativeConnectionOptions {
 type ReplyCallback = (reply: ClientReply) => void;
 
 /** Reading pauses at this many pending requests, and resumes at half as many. */
-const PENDING_MAX = 512;
+const PENDING_REQUESTS_MAX = 512;
 
 /**
  * Reading also pauses when the values of pending puts reach this size, and resumes at half of it.
  * Without this limit, one client's large puts would delay the writes that follow them in the log.
  */
-const PENDING_MAX_BYTES = 4 * 1024 * 1024;
+const PENDING_PUT_MAX_BYTES = 4 * 1024 * 1024;
 
 /** The longest time that a silent client's connection is kept open because the client holds a lease. */
 const LEASE_HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
@@ -121,7 +121,7 @@ export class NativeConnection implements ConnectionHandlers {
       dispatch: (request) => this.#dispatch(request),
       refuse,
       onIdentified: (requestId) => this.#requestTimer?.end(requestId, "ok"),
-      onHoldingChanged: () => this.admission.update(),
+      onQueueingChanged: () => this.admission.update(),
       checkCapacityFor: (caller) =>
         clients.checkOwnerChange(
           this.#memory.account.owner,
@@ -129,9 +129,9 @@ export class NativeConnection implements ConnectionHandlers {
           connection.isEncrypted,
           caller.via !== null,
         ),
-      chargeHeld: (bytes) => this.#memory.account.charge("requests", bytes),
+      chargeQueuedBytes: (bytes) => this.#memory.account.charge("requests", bytes),
       onCallerChanged: () =>
-        this.#memory.account.assign(budgetOwner(this.#gate.caller, service.access.policy)),
+        this.#memory.account.changeOwner(budgetOwner(this.#gate.caller, service.access.policy)),
     });
     this.#gate = gate;
     const memory = clients.add(connection, budgetOwner(gate.caller, service.access.policy));
@@ -145,14 +145,14 @@ export class NativeConnection implements ConnectionHandlers {
       },
       sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
       allowsForwarding: false,
-      onLineage: (update: HistoryUpdate) => {
+      onHistoryUpdate: (update: HistoryUpdate) => {
         if (capabilities.includes(HISTORY_CAPABILITY)) connection.send(update);
       },
       memory,
       whenWritable: (request: ClientRequest, build: () => void) =>
         this.#replies.whenWritable(request, () => this.#runRead(request, build)),
       onCancel: this.#waiters.onCancel.bind(this.#waiters),
-      hold: () => gate.hold(),
+      holdLaterRequests: () => gate.hold(),
     };
     this.#context = context;
     this.#watches = new ClientWatches({
@@ -170,10 +170,10 @@ export class NativeConnection implements ConnectionHandlers {
       memory,
       supportsAccessControl: this.#supportsAccessControl,
       refuse,
-      fail: (requestId, error) => this.#fail(requestId, error, "notApplied"),
+      onEncodeError: (requestId, error) => this.#fail(requestId, error, "notApplied"),
     });
-    service.access.addListener(this.#recheck);
-    service.progress.addListener(this.#recheck);
+    service.access.addListener(this.#onAccessOrProgressChange);
+    service.progress.addListener(this.#onAccessOrProgressChange);
   }
 
   #createAdmission(): RequestAdmission {
@@ -183,7 +183,7 @@ export class NativeConnection implements ConnectionHandlers {
       connection,
       memory: this.#memory,
       readScheduler: clients.readScheduler,
-      isReadingBlocked: () => this.#gate.isHolding,
+      isReadingBlocked: () => this.#gate.isQueueingRequests,
       checkLargeFrame: () => this.#gate.checkLargeFrame(),
       refuse: (requestId, refusal) => {
         this.#refuse(requestId ?? CONNECTION_REQUEST_ID, refusal);
@@ -200,10 +200,10 @@ export class NativeConnection implements ConnectionHandlers {
       connection,
       scheduler,
       memory: this.#memory,
-      estimate: (request) => service.estimateReply(request),
+      estimate: (request) => service.estimateReplyBytes(request),
       drop: (request, refusal) => {
         if (refusal !== null) this.#refuse(request.requestId, refusal);
-        this.#drop(request);
+        this.#dropRead(request);
       },
     });
   }
@@ -213,7 +213,7 @@ export class NativeConnection implements ConnectionHandlers {
       this.#lastFrameBytes = bodyBytes;
       // The input buffer's memory was charged to this client. Recount to release that charge,
       // because the decoded request gets a charge of its own.
-      if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recount();
+      if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recountBuffers();
       this.#requestTimer?.received(message);
       this.#gate.receive(message, bodyBytes);
       return;
@@ -250,14 +250,14 @@ export class NativeConnection implements ConnectionHandlers {
       default:
         if (request.type === "Query" && isLongPoll(request)) {
           this.#acceptLongPoll(withCopiedKeys(request));
-        } else this.#accept(withCopiedKeys(request));
+        } else this.#chargeAndHandle(withCopiedKeys(request));
     }
   }
 
-  readonly #recheck = (): void => {
+  readonly #onAccessOrProgressChange = (): void => {
     this.#watches.recheck();
-    this.#subscriptions.recheck();
-    this.#gate.recheck();
+    this.#subscriptions.endUnauthorized();
+    this.#gate.recheckCredentials();
   };
 
   onViolation(error: ConnectionError): ErrorReply {
@@ -273,10 +273,10 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   onDrain(): void {
-    this.#memory.recount();
+    this.#memory.recountBuffers();
     // Subscriptions go first, or a steady flow of large replies would starve them.
-    this.#subscriptions.drained();
-    this.#replies.drained();
+    this.#subscriptions.onDrain();
+    this.#replies.onDrain();
     this.#watches.drained();
   }
 
@@ -290,8 +290,8 @@ export class NativeConnection implements ConnectionHandlers {
     this.#subscriptions.close();
     this.#gate.close();
     this.#requestTimer?.close();
-    this.#options.service.access.removeListener(this.#recheck);
-    this.#options.service.progress.removeListener(this.#recheck);
+    this.#options.service.access.removeListener(this.#onAccessOrProgressChange);
+    this.#options.service.progress.removeListener(this.#onAccessOrProgressChange);
   }
 
   #acceptLongPoll(request: QueryRequest): void {
@@ -299,7 +299,7 @@ export class NativeConnection implements ConnectionHandlers {
     // A long poll is a query that waits until it has an answer. If there is no room for this one to
     // wait, run it once without waiting, and refuse it only if it has no answer. Otherwise queries
     // that wait forever could lock out one that is ready.
-    if (refusal !== null) return this.#accept({ ...request, waitMs: 0 }, refusal);
+    if (refusal !== null) return this.#chargeAndHandle({ ...request, waitMs: 0 }, refusal);
     this.#options.service.handle(request, this.#context, (reply) => {
       this.#waiters.end(request);
       this.#sendReply(request.type, reply);
@@ -313,7 +313,7 @@ export class NativeConnection implements ConnectionHandlers {
    * already granted memory before its frame was read. It is refused only if it needs more than that
    * grant, and the extra does not fit.
    */
-  #accept(request: UnaryRequest, refusalIfUnanswered?: Refusal): void {
+  #chargeAndHandle(request: UnaryRequest, refusalIfUnanswered?: Refusal): void {
     const { account } = this.#memory;
     const bytes = pendingBytes(request, this.#lastFrameBytes);
     const isPrecharged = this.#lastFrameBytes > SMALL_BODY_BYTES && !account.isClosed;
@@ -327,7 +327,10 @@ export class NativeConnection implements ConnectionHandlers {
     const valueBytes = request.type === "Put" ? request.value.length : 0;
     this.#pendingCount += 1;
     this.#pendingPutBytes += valueBytes;
-    if (this.#pendingCount >= PENDING_MAX || this.#pendingPutBytes >= PENDING_MAX_BYTES) {
+    if (
+      this.#pendingCount >= PENDING_REQUESTS_MAX ||
+      this.#pendingPutBytes >= PENDING_PUT_MAX_BYTES
+    ) {
       this.admission.setTooManyPending(true);
     }
     const reply = this.#createReplyCallback(request.type, bytes, valueBytes);
@@ -344,8 +347,8 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   /**
-   * Creates the callback that sends a request's reply. It is not created inside `#accept`, where
-   * its closure would keep the request's frame in memory until the reply.
+   * Creates the callback that sends a request's reply. It is not created inside `#chargeAndHandle`,
+   * where its closure would keep the request's frame in memory until the reply.
    */
   #createReplyCallback(
     type: UnaryRequest["type"],
@@ -354,7 +357,7 @@ export class NativeConnection implements ConnectionHandlers {
   ): ReplyCallback {
     return (reply) => {
       this.#finishRequest(bytes, valueBytes);
-      if (type === "LeaseKeepAlive") this.#sendRenewal(reply);
+      if (type === "LeaseKeepAlive") this.#sendKeepAliveReply(reply);
       else if (reply.type === "ApplyReply") {
         this.#replies.whenQueueHasSpace(reply.answer?.length ?? 0, () =>
           this.#sendReply(type, reply),
@@ -366,9 +369,9 @@ export class NativeConnection implements ConnectionHandlers {
   #handle(request: UnaryRequest, reply: ReplyCallback): void {
     const { service, connection } = this.#options;
     if (request.type === "Status") {
-      this.#status(request, reply);
+      this.#handleStatus(request, reply);
     } else if (traitsOf(request.type).isReplySlowToBuild) {
-      this.#replies.queueSlowReply(request, this.#createRead(request, reply));
+      this.#replies.queueSlowReply(request, this.#createReadTask(request, reply));
     } else {
       service.handle(request, this.#context, reply);
       // Flush now: `AimFault` injects a fault, which may end the process within this event loop
@@ -377,7 +380,7 @@ export class NativeConnection implements ConnectionHandlers {
     }
   }
 
-  #createRead(request: UnaryRequest, reply: ReplyCallback): () => void {
+  #createReadTask(request: UnaryRequest, reply: ReplyCallback): () => void {
     const submit = (): void => this.#options.service.handle(request, this.#context, reply);
     return () => this.#runRead(request, submit);
   }
@@ -391,15 +394,15 @@ export class NativeConnection implements ConnectionHandlers {
       build();
     } catch (error) {
       this.#fail(request.requestId, error, "notApplied");
-      this.#drop(request);
+      this.#dropRead(request);
     }
   }
 
-  #status(request: StatusRequest, reply: ReplyCallback): void {
+  #handleStatus(request: StatusRequest, reply: ReplyCallback): void {
     const { leadWaitMs } = request;
     // Status serves as a health check, so it does not wait behind large replies.
     const enqueue = (): void =>
-      this.#replies.whenWritable(request, this.#createRead(request, reply), true);
+      this.#replies.whenWritable(request, this.#createReadTask(request, reply), true);
     if (leadWaitMs === undefined) enqueue();
     else this.#options.leadershipWaits.add(leadWaitMs, enqueue);
   }
@@ -408,7 +411,7 @@ export class NativeConnection implements ConnectionHandlers {
    * Sends a keep-alive's reply ahead of the backlog. On a slow link, queued large replies could
    * delay it until the lease has expired.
    */
-  #sendRenewal(reply: ClientReply): void {
+  #sendKeepAliveReply(reply: ClientReply): void {
     const { connection } = this.#options;
     if (reply.type !== "LeaseReply" || connection.backlogBytes === 0) {
       this.#sendReply("LeaseKeepAlive", reply);
@@ -434,13 +437,13 @@ export class NativeConnection implements ConnectionHandlers {
     const { capabilities } = this.#options.connection.remoteHello;
     const needsLengthCheck =
       reply.type === "TxnReply" && !capabilities.includes(LARGE_REVISIONS_CAPABILITY);
-    const lengthRefusal = needsLengthCheck ? checkReplyLength(reply) : null;
+    const lengthRefusal = needsLengthCheck ? checkReplyFitsOlderClient(reply) : null;
     if (lengthRefusal !== null) return this.#refuse(reply.requestId, lengthRefusal);
-    const { reservesReply, isReadOnly } = traitsOf(type);
+    const { reservesReplyMemory, isReadOnly } = traitsOf(type);
     const isError = reply.type === "ErrorReply";
     const effect = isError ? reply.outcome : isReadOnly ? "notApplied" : "executed";
     try {
-      const fits = reservesReply === "never" || isError || this.#replies.fits(reply);
+      const fits = reservesReplyMemory === "never" || isError || this.#replies.fits(reply);
       if (fits) this.#replies.send(isError ? this.#toCompatibleError(reply) : reply);
       else this.#refuse(reply.requestId, overflowRefusal(effect));
       if (fits) this.#requestTimer?.replied(reply);
@@ -464,15 +467,15 @@ export class NativeConnection implements ConnectionHandlers {
     this.#requestTimer?.replied(reply);
     if (this.#memory.account.isClosed) return;
     connection.send(this.#toCompatibleError(reply));
-    this.#memory.recount();
+    this.#memory.recountBuffers();
   }
 
   #toCompatibleError(reply: ErrorReply): ErrorReply {
-    return this.#supportsAccessControl ? reply : withOlderCode(reply);
+    return this.#supportsAccessControl ? reply : withLegacyErrorCode(reply);
   }
 
   /** Ends a read whose reply will not be built. */
-  #drop(request: ClientRequest): void {
+  #dropRead(request: ClientRequest): void {
     if (isLongPoll(request)) this.#waiters.end(request);
     else this.#finishRequest(pendingBytes(request));
   }
@@ -482,7 +485,10 @@ export class NativeConnection implements ConnectionHandlers {
     this.#memory.release("pending", bytes);
     this.#pendingCount -= 1;
     this.#pendingPutBytes -= valueBytes;
-    if (this.#pendingCount <= PENDING_MAX / 2 && this.#pendingPutBytes <= PENDING_MAX_BYTES / 2) {
+    if (
+      this.#pendingCount <= PENDING_REQUESTS_MAX / 2 &&
+      this.#pendingPutBytes <= PENDING_PUT_MAX_BYTES / 2
+    ) {
       this.admission.setTooManyPending(false);
     }
   }

@@ -22,7 +22,7 @@ const AUDIT_KINDS: ReadonlySet<NodeEventKind> = new Set([
  * released client retries. The other codes that such a client does not know need no mapping. They
  * answer only user management requests, which it never sends.
  */
-export function withOlderCode(reply: ErrorReply): ErrorReply {
+export function withLegacyErrorCode(reply: ErrorReply): ErrorReply {
   return ACCESS_CODES.has(reply.code) ? { ...reply, code: "invalid" } : reply;
 }
 

@@ -6,7 +6,7 @@ import type { Clock } from "../../ports/clock.ts";
  * while sockets are read, and again when connections that ran out of time are resumed. It may be
  * exceeded by one request.
  */
-export const READ_SLICE_MS = 6;
+export const READ_BUDGET_MS = 6;
 
 /** A connection that has stopped in the middle of its input. */
 export interface StoppedReader {
@@ -20,67 +20,67 @@ export interface StoppedReader {
  */
 export class ReadScheduler {
   readonly #clock: Clock;
-  readonly #stopped: FairQueue<StoppedReader>;
+  readonly #stoppedReaders: FairQueue<StoppedReader>;
   #spentMs = 0;
-  #limitMs: number = READ_SLICE_MS;
+  #limitMs: number = READ_BUDGET_MS;
   /** When the current batch of frames began. Null between batches. */
-  #startMs: number | null = null;
+  #batchStartMs: number | null = null;
   #isInRound = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#stopped = new FairQueue(clock, () => this.#runRound());
+    this.#stoppedReaders = new FairQueue(clock, () => this.#runRound());
   }
 
   /** Whether there is time for another frame. The first call begins a batch. */
   hasTime(): boolean {
     const nowMs = this.#clock.nowMs();
-    this.#startMs ??= nowMs;
-    return this.#spentMs + nowMs - this.#startMs < this.#limitMs;
+    this.#batchStartMs ??= nowMs;
+    return this.#spentMs + nowMs - this.#batchStartMs < this.#limitMs;
   }
 
   endBatch(): void {
-    if (this.#startMs === null) return;
-    this.#spentMs += this.#clock.nowMs() - this.#startMs;
-    this.#startMs = null;
+    if (this.#batchStartMs === null) return;
+    this.#spentMs += this.#clock.nowMs() - this.#batchStartMs;
+    this.#batchStartMs = null;
     // Only a round resets the time budget. Schedule a round once half of the budget is spent, so
     // that a light load never reaches the limit.
-    if (this.#spentMs >= READ_SLICE_MS / 2) this.#schedule();
+    if (this.#spentMs >= READ_BUDGET_MS / 2) this.#scheduleRound();
   }
 
   /** Resumes `reader` in a later round. */
   add(reader: StoppedReader): void {
-    this.#stopped.add(reader);
-    this.#schedule();
+    this.#stoppedReaders.add(reader);
+    this.#scheduleRound();
   }
 
   remove(reader: StoppedReader): void {
-    this.#stopped.remove(reader);
+    this.#stoppedReaders.remove(reader);
   }
 
   /**
    * Schedules a round, unless one is running. A running round schedules the next round only when it
    * ends. The work started by this round's requests then runs before more requests are read.
    */
-  #schedule(): void {
-    if (!this.#isInRound) this.#stopped.schedule();
+  #scheduleRound(): void {
+    if (!this.#isInRound) this.#stoppedReaders.schedule();
   }
 
   #runRound(): void {
     // Divide the time among the readers, so that a light client does not wait a whole time slice
     // behind each flooding client.
-    const shareMs = READ_SLICE_MS / this.#stopped.size;
+    const shareMs = READ_BUDGET_MS / this.#stoppedReaders.size;
     this.#spentMs = 0;
     this.#isInRound = true;
-    let remainingReaders = this.#stopped.size;
-    for (const reader of this.#stopped.take()) {
+    let remainingReaders = this.#stoppedReaders.size;
+    for (const reader of this.#stoppedReaders.take()) {
       this.#limitMs = this.#spentMs + shareMs;
       reader.resume();
-      if (--remainingReaders === 0 || this.#spentMs >= READ_SLICE_MS) break;
+      if (--remainingReaders === 0 || this.#spentMs >= READ_BUDGET_MS) break;
     }
     this.#spentMs = 0;
-    this.#limitMs = READ_SLICE_MS;
+    this.#limitMs = READ_BUDGET_MS;
     this.#isInRound = false;
-    if (this.#stopped.size > 0) this.#schedule();
+    if (this.#stoppedReaders.size > 0) this.#scheduleRound();
   }
 }

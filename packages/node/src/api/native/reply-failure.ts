@@ -1,6 +1,9 @@
 import type { OperationAnswer, Outcome, TransactionAnswer, TxnReply } from "@quorate/wire";
 import { BODY_VALUES_MAX, EncodeError } from "@quorate/wire";
-import { RECORD_VALUES, STEP_VALUES } from "../../kv/transaction/transaction-limits.ts";
+import {
+  MSGPACK_VALUES_PER_RECORD,
+  MSGPACK_VALUES_PER_STEP,
+} from "../../kv/transaction/transaction-limits.ts";
 import type { Refusal } from "../../service/refusal.ts";
 
 /*
@@ -16,8 +19,8 @@ export type Effect = Outcome | "executed";
 export function failedReplyRefusal(error: unknown, effect: Effect): Refusal {
   const reason = error instanceof Error ? error.message : String(error);
   return error instanceof EncodeError && error.code === "tooLarge"
-    ? withEffect(effect, "tooLarge", `the reply does not fit into a message: ${reason}`)
-    : withEffect(effect, "invalid", `the node failed to build the reply: ${reason}`);
+    ? refusalWithEffect(effect, "tooLarge", `the reply does not fit into a message: ${reason}`)
+    : refusalWithEffect(effect, "invalid", `the node failed to build the reply: ${reason}`);
 }
 
 /**
@@ -25,42 +28,53 @@ export function failedReplyRefusal(error: unknown, effect: Effect): Refusal {
  * session gets the original reply.
  */
 export function overflowRefusal(effect: Effect): Refusal {
-  return withEffect(effect, "overloaded", "too many large replies are unread on this connection");
+  return refusalWithEffect(
+    effect,
+    "overloaded",
+    "too many large replies are unread on this connection",
+  );
 }
 
 /** The number of MessagePack values in a TxnReply, excluding the results of its operations. */
-const ENVELOPE_VALUES = 7;
+const TXN_REPLY_FIXED_VALUE_COUNT = 7;
 
 /**
  * Returns an error if `reply` has too many MessagePack values for a client that lacks the
  * capability `large-revisions`. Otherwise returns null.
  */
-export function checkReplyLength(reply: TxnReply): Refusal | null {
-  if (ENVELOPE_VALUES + valuesIn(reply.answer) <= BODY_VALUES_MAX) return null;
-  return withEffect(
+export function checkReplyFitsOlderClient(reply: TxnReply): Refusal | null {
+  if (TXN_REPLY_FIXED_VALUE_COUNT + countTransactionValues(reply.answer) <= BODY_VALUES_MAX) {
+    return null;
+  }
+  return refusalWithEffect(
     "executed",
     "tooLarge",
     "its reply is too long for this client: upgrade the client",
   );
 }
 
-function valuesIn({ responses }: TransactionAnswer): number {
-  return responses.reduce<number>((sum, step) => sum + valuesInStep(step), STEP_VALUES.txn);
+function countTransactionValues({ responses }: TransactionAnswer): number {
+  return responses.reduce<number>(
+    (sum, step) => sum + countStepValues(step),
+    MSGPACK_VALUES_PER_STEP.txn,
+  );
 }
 
-function valuesInStep(step: OperationAnswer): number {
-  if (step.kind === "txn") return valuesIn(step);
+function countStepValues(step: OperationAnswer): number {
+  if (step.kind === "txn") return countTransactionValues(step);
   // Subtract one, because the record replaces the nil value that `STEP_VALUES.put` counts.
-  if (step.kind === "put") return STEP_VALUES.put + (step.prevKv === null ? 0 : RECORD_VALUES - 1);
+  if (step.kind === "put") {
+    return MSGPACK_VALUES_PER_STEP.put + (step.prevKv === null ? 0 : MSGPACK_VALUES_PER_RECORD - 1);
+  }
   const records = step.kind === "range" ? step.kvs : step.prevKvs;
-  return STEP_VALUES[step.kind] + RECORD_VALUES * records.length;
+  return MSGPACK_VALUES_PER_STEP[step.kind] + MSGPACK_VALUES_PER_RECORD * records.length;
 }
 
 /**
  * Builds an error that reports `effect`. The protocol has no outcome "applied", so an executed
  * request gets the outcome `unknown`, and the error's text says that it was executed.
  */
-function withEffect(effect: Effect, code: Refusal["code"], message: string): Refusal {
+function refusalWithEffect(effect: Effect, code: Refusal["code"], message: string): Refusal {
   if (effect !== "executed") return { code, outcome: effect, message };
   return { code, outcome: "unknown", message: `the request was executed, but ${message}` };
 }

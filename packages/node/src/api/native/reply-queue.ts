@@ -3,11 +3,11 @@ import { encodeFrame, FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { QUEUE_MAX_BYTES } from "@quorate/wire/net";
 import type { Refusal } from "../../service/refusal.ts";
-import { type ClientMemory, QUEUED_MIN_BYTES, MemoryWait } from "./client-memory.ts";
+import { type ClientMemory, UNCHARGED_QUEUE_BYTES, MemoryWait } from "./client-memory.ts";
 import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "../shared/reply-scheduler.ts";
 
 /** While more than this many bytes are queued for the client, its next large reply is not built. */
-const UNREAD_MAX_BYTES = 64 * 1024;
+const WRITABLE_MAX_QUEUED_BYTES = 64 * 1024;
 
 /**
  * A large reply may fill the connection's send queue only up to this size. That leaves room for
@@ -25,17 +25,17 @@ const DEFER_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
  * An upper bound on the size of a read's reply. A page of a range can exceed the page size limit by
  * at most one value.
  */
-const READ_MAX_BYTES: number = 2 * 1024 * 1024;
+const READ_REPLY_MAX_BYTES: number = 2 * 1024 * 1024;
 /**
  * A reply up to this size needs no memory reservation. The memory that was already charged for its
  * request covers it.
  */
-const SMALL_BYTES = 2048;
+const SMALL_REPLY_MAX_BYTES = 2048;
 /**
  * The scheduler limits the reply bytes that the node sends per event loop iteration. Each reply
  * counts as at least this many bytes.
  */
-const REPLY_MIN_BYTES = 128;
+const REPLY_MIN_COST_BYTES = 128;
 
 /** A reply that has not been built yet. */
 interface QueuedReply {
@@ -65,7 +65,7 @@ export class ReplyQueue implements ReplySource {
   readonly #memoryWait: MemoryWait;
   #unbuiltReplies: QueuedReply[] = [];
   /** See {@link whenQueueHasSpace}. */
-  readonly #repliesAwaitingSpace = new Set<{ readonly bytes: number; readonly send: () => void }>();
+  readonly #deferredReplies = new Set<{ readonly bytes: number; readonly send: () => void }>();
   #sentBytes = 0;
 
   constructor(options: ReplyQueueOptions) {
@@ -83,8 +83,8 @@ export class ReplyQueue implements ReplySource {
     this.#sentBytes += bytes;
     // Flush a large reply before recounting the queued bytes. The kernel usually takes the whole
     // reply at once, which leaves nothing to charge to the memory budget.
-    if (bytes > UNREAD_MAX_BYTES) connection.flush();
-    if (connection.queuedBytes > QUEUED_MIN_BYTES) memory.recount();
+    if (bytes > WRITABLE_MAX_QUEUED_BYTES) connection.flush();
+    if (connection.queuedBytes > UNCHARGED_QUEUE_BYTES) memory.recountBuffers();
     return bytes;
   }
 
@@ -98,7 +98,7 @@ export class ReplyQueue implements ReplySource {
     if (this.#options.connection.queuedBytes + FRAME_BODY_MAX_BYTES <= BACKLOG_MAX_BYTES) {
       return true;
     }
-    return this.#countUnread() + encodeFrame(reply).length <= BACKLOG_MAX_BYTES;
+    return this.#flushAndCountQueuedBytes() + encodeFrame(reply).length <= BACKLOG_MAX_BYTES;
   }
 
   /**
@@ -109,19 +109,17 @@ export class ReplyQueue implements ReplySource {
   whenQueueHasSpace(sizeBytes: number, send: () => void): void {
     const { connection, memory } = this.#options;
     const hasCapacity = connection.queuedBytes <= DEFER_ABOVE_BYTES;
-    if (memory.account.isClosed || (hasCapacity && this.#repliesAwaitingSpace.size === 0)) {
-      return send();
-    }
-    const bytes = Math.max(sizeBytes, SMALL_BYTES);
-    this.#repliesAwaitingSpace.add({ bytes, send });
+    if (memory.account.isClosed || (hasCapacity && this.#deferredReplies.size === 0)) return send();
+    const bytes = Math.max(sizeBytes, SMALL_REPLY_MAX_BYTES);
+    this.#deferredReplies.add({ bytes, send });
     memory.account.charge("replies", bytes);
     this.#sendDeferred();
   }
 
   #sendDeferred(): void {
-    for (const deferred of this.#repliesAwaitingSpace) {
-      if (this.#countUnread() > DEFER_ABOVE_BYTES) return;
-      this.#repliesAwaitingSpace.delete(deferred);
+    for (const deferred of this.#deferredReplies) {
+      if (this.#flushAndCountQueuedBytes() > DEFER_ABOVE_BYTES) return;
+      this.#deferredReplies.delete(deferred);
       this.#options.memory.account.release("replies", deferred.bytes);
       deferred.send();
     }
@@ -142,7 +140,7 @@ export class ReplyQueue implements ReplySource {
       isNext &&
       scheduler.hasBudget &&
       this.isWritable() &&
-      this.#neededBytes(request) === 0
+      this.#bytesToReserve(request) === 0
     ) {
       scheduler.charge(this.#buildAndMeasure(build));
     } else {
@@ -170,32 +168,32 @@ export class ReplyQueue implements ReplySource {
     if (cancelled === undefined) return;
     if (at === 0) this.#memoryWait.cancel();
     this.#options.drop(cancelled.request, null);
-    this.drained();
+    this.onDrain();
   }
 
   sendNext(): number {
     const [next] = this.#unbuiltReplies;
-    // If the connection is not writable, `drained` reschedules this queue later.
+    // If the connection is not writable, `onDrain` reschedules this queue later.
     if (next === undefined || !this.isWritable()) return 0;
-    const bytes = this.#neededBytes(next.request);
-    const result = bytes === 0 ? "granted" : this.#memoryWait.ask(bytes);
+    const bytes = this.#bytesToReserve(next.request);
+    const result = bytes === 0 ? "granted" : this.#memoryWait.requestMemory(bytes);
     if (result === "wait") return 0;
     this.#memoryWait.cancel();
     this.#unbuiltReplies.shift();
-    this.drained();
+    this.onDrain();
     if (result === "granted") return this.#buildAndMeasure(next.build);
     this.#options.drop(next.request, result);
-    return REPLY_MIN_BYTES;
+    return REPLY_MIN_COST_BYTES;
   }
 
   /** Call when the connection has drained. */
-  drained(): void {
-    if (this.#repliesAwaitingSpace.size > 0) this.#sendDeferred();
+  onDrain(): void {
+    if (this.#deferredReplies.size > 0) this.#sendDeferred();
     if (this.#unbuiltReplies.length > 0) this.#options.scheduler.add(this);
   }
 
   close(): void {
-    this.#repliesAwaitingSpace.clear();
+    this.#deferredReplies.clear();
     this.#memoryWait.cancel();
     this.#options.scheduler.remove(this);
     for (const { request } of this.#unbuiltReplies.splice(0)) this.#options.drop(request, null);
@@ -203,29 +201,29 @@ export class ReplyQueue implements ReplySource {
 
   /** Whether the client keeps up. If not, the connection signals when it has drained. */
   isWritable(): boolean {
-    return this.#countUnread() <= UNREAD_MAX_BYTES;
+    return this.#flushAndCountQueuedBytes() <= WRITABLE_MAX_QUEUED_BYTES;
   }
 
   /**
    * How much memory must be reserved before the reply is built. Returns 0 without estimating the
    * reply's size if plenty of memory is free.
    */
-  #neededBytes(request: ClientRequest): number {
+  #bytesToReserve(request: ClientRequest): number {
     const { memory, estimate } = this.#options;
-    if (memory.account.hasRoom("replies", READ_MAX_BYTES)) return 0;
-    const bytes = Math.min(estimate(request), READ_MAX_BYTES, memory.largestBytes / 2);
-    return bytes <= SMALL_BYTES ? 0 : bytes;
+    if (memory.account.hasRoom("replies", READ_REPLY_MAX_BYTES)) return 0;
+    const bytes = Math.min(estimate(request), READ_REPLY_MAX_BYTES, memory.largestBytes / 2);
+    return bytes <= SMALL_REPLY_MAX_BYTES ? 0 : bytes;
   }
 
   /**
    * The bytes still queued for the client. A large queue is flushed first, so that bytes which the
    * kernel takes at once are not counted.
    */
-  #countUnread(): number {
+  #flushAndCountQueuedBytes(): number {
     const { connection, memory } = this.#options;
-    if (connection.queuedBytes > UNREAD_MAX_BYTES) {
+    if (connection.queuedBytes > WRITABLE_MAX_QUEUED_BYTES) {
       connection.flush();
-      memory.recount();
+      memory.recountBuffers();
     }
     return connection.queuedBytes;
   }
@@ -233,6 +231,6 @@ export class ReplyQueue implements ReplySource {
   #buildAndMeasure(build: () => void): number {
     const sentBytesBefore = this.#sentBytes;
     build();
-    return Math.max(REPLY_MIN_BYTES, this.#sentBytes - sentBytesBefore);
+    return Math.max(REPLY_MIN_COST_BYTES, this.#sentBytes - sentBytesBefore);
   }
 }

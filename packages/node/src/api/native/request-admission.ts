@@ -9,11 +9,11 @@ import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
  * A request may be discarded for lack of memory, with its error reply delayed until memory is
  * available. At most this many discarded requests may await that reply.
  */
-const DISCARDED_MAX = 512;
+const DISCARDED_REQUESTS_MAX = 512;
 /** How long the memory granted for discarded requests stays reserved for the client's retry. */
 const RETRY_RESERVATION_MS = 1000;
 
-const RETRY_NOW: Refusal = {
+const RETRY_NOW_REFUSAL: Refusal = {
   code: "overloaded",
   message: "the node's memory budget had no room for the request when it arrived: retry it now",
 };
@@ -47,16 +47,16 @@ export interface RequestAdmissionOptions {
 export class RequestAdmission implements FrameAdmission, StoppedReader {
   readonly #options: RequestAdmissionOptions;
   readonly #memoryWait: MemoryWait;
-  readonly #discarded: RequestId[] = [];
-  #retryTimer: Timer | null = null;
+  readonly #discardedRequestIds: RequestId[] = [];
+  #reservationExpiryTimer: Timer | null = null;
   #hasTooManyPending = false;
   #awaitsMemory = false;
-  #isPaused = false;
+  #isSocketPaused = false;
 
   constructor(options: RequestAdmissionOptions) {
     this.#options = options;
-    this.#memoryWait = new MemoryWait(options.memory.account, "requests", (shortfall) =>
-      this.#onMemoryDecided(shortfall),
+    this.#memoryWait = new MemoryWait(options.memory.account, "requests", (memoryRefusal) =>
+      this.#onMemoryDecided(memoryRefusal),
     );
   }
 
@@ -82,7 +82,7 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
       : (checkLargeFrame() ?? this.#requestMemory(bodyBytes, requestId));
     if (decision === "granted") return "read";
     if (decision === "wait" || decision === "skip") return decision;
-    if (this.#discarded.length === 0) this.#memoryWait.cancel();
+    if (this.#discardedRequestIds.length === 0) this.#memoryWait.cancel();
     refuse(requestId, decision);
     return "skip";
   }
@@ -98,25 +98,25 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
   /** Call after each batch of frames. */
   endBatch(): void {
     this.#options.readScheduler.endBatch();
-    this.#options.memory.recount();
+    this.#options.memory.recountBuffers();
   }
 
   /** Pauses or resumes the socket to match the current state, and schedules any waiting frames. */
   update(): void {
     const { connection, readScheduler, isReadingBlocked } = this.#options;
-    const isStopped = this.#awaitsMemory || isReadingBlocked();
-    const isPaused = isStopped || this.#hasTooManyPending;
+    const isDecodingStopped = this.#awaitsMemory || isReadingBlocked();
+    const shouldPauseSocket = isDecodingStopped || this.#hasTooManyPending;
     // Schedule the waiting frames instead of reading them now, because the Raft driver may be in
     // the middle of applying entries.
-    if (!isStopped && connection.hasWaitingFrames) readScheduler.add(this);
-    if (isPaused === this.#isPaused || !connection.isOpen) return;
-    this.#isPaused = isPaused;
-    if (isPaused) connection.pauseReading();
+    if (!isDecodingStopped && connection.hasWaitingFrames) readScheduler.add(this);
+    if (shouldPauseSocket === this.#isSocketPaused || !connection.isOpen) return;
+    this.#isSocketPaused = shouldPauseSocket;
+    if (shouldPauseSocket) connection.pauseReading();
     else connection.resumeReading();
   }
 
   close(): void {
-    this.#retryTimer?.cancel();
+    this.#reservationExpiryTimer?.cancel();
     this.#memoryWait.cancel();
     this.#options.readScheduler.remove(this);
   }
@@ -124,15 +124,17 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
   #requestMemory(
     bodyBytes: number,
     requestId: RequestId | null,
-  ): ReturnType<MemoryWait["ask"]> | "skip" {
-    this.#retryTimer?.cancel();
-    const decision = this.#memoryWait.ask(bodyBytes);
+  ): ReturnType<MemoryWait["requestMemory"]> | "skip" {
+    this.#reservationExpiryTimer?.cancel();
+    const decision = this.#memoryWait.requestMemory(bodyBytes);
     if (decision !== "wait") return decision;
-    const { length } = this.#discarded;
+    const { length } = this.#discardedRequestIds;
     const shouldPause =
-      length === 0 ? this.#awaitsMemory || this.#options.memory.mayPause : length >= DISCARDED_MAX;
+      length === 0
+        ? this.#awaitsMemory || this.#options.memory.mayPauseReading
+        : length >= DISCARDED_REQUESTS_MAX;
     if (!shouldPause && requestId !== null) {
-      this.#discarded.push(requestId);
+      this.#discardedRequestIds.push(requestId);
       return "skip";
     }
     this.#awaitsMemory = true;
@@ -140,15 +142,19 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
     return "wait";
   }
 
-  #onMemoryDecided(shortfall: Refusal | null): void {
+  #onMemoryDecided(memoryRefusal: Refusal | null): void {
     const { memory, clock, refuse } = this.#options;
-    if (shortfall !== null) memory.noteRefusal();
+    if (memoryRefusal !== null) memory.noteRefusal();
     if (!this.#awaitsMemory) {
-      if (shortfall === null) {
-        this.#retryTimer = clock.after(RETRY_RESERVATION_MS, () => this.#memoryWait.cancel());
+      if (memoryRefusal === null) {
+        this.#reservationExpiryTimer = clock.after(RETRY_RESERVATION_MS, () =>
+          this.#memoryWait.cancel(),
+        );
       } else this.#memoryWait.cancel();
     }
-    for (const requestId of this.#discarded.splice(0)) refuse(requestId, shortfall ?? RETRY_NOW);
+    for (const requestId of this.#discardedRequestIds.splice(0)) {
+      refuse(requestId, memoryRefusal ?? RETRY_NOW_REFUSAL);
+    }
     this.#awaitsMemory = false;
     this.update();
   }

@@ -19,7 +19,7 @@ export const LOGIN_DEADLINE_MS: number = LIMITS.loginMs.value;
  * decoded. Its content is irrelevant: only unauthenticated callers are checked this way, and they
  * are refused whatever they ask.
  */
-const UNDECODED: ClientRequest = {
+const PLACEHOLDER_REQUEST: ClientRequest = {
   type: "Put",
   requestId: CONNECTION_REQUEST_ID,
   key: new Uint8Array(1),
@@ -40,15 +40,15 @@ export interface RequestGateOptions {
   readonly clock: Clock;
   readonly dispatch: (request: AdmittedRequest) => void;
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
-  /** {@link RequestGate.isHolding} has changed. */
-  readonly onHoldingChanged: () => void;
+  /** {@link RequestGate.isQueueingRequests} has changed. */
+  readonly onQueueingChanged: () => void;
   /** Null if the node has capacity for this connection once it belongs to `caller`. */
   readonly checkCapacityFor: (caller: Caller) => Refusal | null;
   /**
    * Counts the bytes of held (queued) requests against the memory budget. A negative `bytes`
    * releases them.
    */
-  readonly chargeHeld: (bytes: number) => void;
+  readonly chargeQueuedBytes: (bytes: number) => void;
   /** The caller, or the validity of its credentials, may have changed. */
   readonly onCallerChanged: () => void;
   /** An `Authenticate` or an `ActAs` has succeeded. */
@@ -87,21 +87,21 @@ export class RequestGate {
     this.#updateLoginTimer();
   }
 
-  get isHolding(): boolean {
+  get isQueueingRequests(): boolean {
     return this.#holdCount > 0;
   }
 
   receive(request: ClientRequest, bodyBytes: number): void {
-    if (this.#holdCount === 0 && this.#admit(request)) return;
+    if (this.#holdCount === 0 && this.#tryAdmit(request)) return;
     this.#heldRequests.push(request);
     this.#heldBytes += bodyBytes;
-    this.#options.chargeHeld(bodyBytes);
+    this.#options.chargeQueuedBytes(bodyBytes);
   }
 
   /** Holds back later requests until the returned function is called. */
   hold(): () => void {
     this.#holdCount += 1;
-    this.#options.onHoldingChanged();
+    this.#options.onQueueingChanged();
     return () => {
       this.#holdCount -= 1;
       if (!this.#isDraining) this.#drain();
@@ -110,19 +110,22 @@ export class RequestGate {
 
   /**
    * Null if the caller may send a large frame. `wait` means that the node must catch up first: call
-   * again once {@link isHolding} is false.
+   * again once {@link isQueueingRequests} is false.
    */
   checkLargeFrame(): Refusal | "wait" | null {
     const check = this.#largeFrameCheck;
-    const decision = this.#isAuthenticated() ? null : check.authorize(UNDECODED, this.caller);
+    const decision = this.#isAuthenticated()
+      ? null
+      : check.authorize(PLACEHOLDER_REQUEST, this.caller);
     if (decision === "wait") return decision;
-    const denial = decision === null ? null : check.deny(UNDECODED.type, this.caller, decision);
+    const denial =
+      decision === null ? null : check.deny(PLACEHOLDER_REQUEST.type, this.caller, decision);
     check.reset();
     return denial;
   }
 
   /** Call when the caller's credentials may have become valid or invalid. */
-  recheck(): void {
+  recheckCredentials(): void {
     this.#options.onCallerChanged();
     this.#updateLoginTimer();
   }
@@ -144,7 +147,7 @@ export class RequestGate {
   }
 
   /** Returns false if the request must be tried again once the node has caught up. */
-  #admit(request: ClientRequest): boolean {
+  #tryAdmit(request: ClientRequest): boolean {
     const { dispatch, refuse } = this.#options;
     const { caller } = this;
     const decision = this.#permissionCheck.authorize(request, caller);
@@ -158,22 +161,22 @@ export class RequestGate {
   }
 
   #drain(): void {
-    const { connection, onHoldingChanged, chargeHeld } = this.#options;
+    const { connection, onQueueingChanged, chargeQueuedBytes } = this.#options;
     if (this.#holdCount === 0 && this.#heldBytes > 0) {
-      chargeHeld(-this.#heldBytes);
+      chargeQueuedBytes(-this.#heldBytes);
       this.#heldBytes = 0;
     }
     this.#isDraining = true;
     let admitted = 0;
     for (const request of this.#heldRequests) {
-      if (this.#holdCount > 0 || !connection.isOpen || !this.#admit(request)) break;
+      if (this.#holdCount > 0 || !connection.isOpen || !this.#tryAdmit(request)) break;
       admitted += 1;
     }
     this.#isDraining = false;
     this.#heldRequests.splice(0, admitted);
     if (this.#holdCount > 0) return;
     this.#permissionCheck.reset();
-    onHoldingChanged();
+    onQueueingChanged();
   }
 
   #logIn(request: AuthenticateRequest): void {
@@ -194,7 +197,7 @@ export class RequestGate {
         onLogin();
         this.#options.onIdentified(requestId);
       }
-      this.recheck();
+      this.recheckCredentials();
       release();
     });
   }

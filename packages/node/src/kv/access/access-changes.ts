@@ -7,14 +7,14 @@ import { copyRange } from "../mvcc/key-range.ts";
 import { PASSWORD_HASH_MAX_BYTES, checkAccessLimits } from "./access-limits.ts";
 import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";
 import { checkChanges } from "./change-check.ts";
-import { ADMIN_OWNER } from "./rights.ts";
+import { ADMIN_OWNER_ID } from "./rights.ts";
 
 type UserChange = Extract<AccessChange, { readonly user: string }>;
 type RoleChange = Exclude<Extract<AccessChange, { readonly role: string }>, UserChange>;
 type SettingChange = Exclude<AccessChange, UserChange | RoleChange>;
 
 /** Applies `changes` in order to a copy of `records`. Any password in `changes` is already hashed. */
-export function changeRecords(
+export function applyAccessChanges(
   records: AccessRecords,
   changes: readonly AccessChange[],
   wallClockMs: number,
@@ -80,7 +80,7 @@ class AccessDraft implements AccessRecords {
     if (change.kind === "addUser") {
       if (user !== undefined) return { code: "userExists", message: `user ${name} already exists` };
       const password = this.#toStoredPassword(change.password);
-      const id = ADMIN_OWNER + this.revision;
+      const id = ADMIN_OWNER_ID + this.revision;
       return this.#setUser(name, { id, roles: [], password, certificates: [] });
     }
     if (user === undefined) return { code: "userNotFound", message: `there is no user ${name}` };
@@ -190,7 +190,7 @@ class AccessDraft implements AccessRecords {
     if (this.#usersByRole === null) {
       this.#usersByRole = new Map();
       for (const [name, user] of this.users) {
-        for (const one of user.roles) this.#indexUserByRole(one, name);
+        for (const grantedRole of user.roles) this.#indexUserByRole(grantedRole, name);
       }
     }
     for (const name of this.#usersByRole.get(role) ?? []) {

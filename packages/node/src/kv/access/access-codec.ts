@@ -15,11 +15,11 @@ import type { AccessRecords, UserRecord } from "./access-records.ts";
  *   roles    name | list of permissions: u8 type (read 0, write 1, readwrite 2), key, rangeEnd
  *   revoked  user name | list of serials
  */
-const TYPES: readonly PermissionType[] = ["read", "write", "readwrite"];
+const PERMISSION_TYPES_BY_CODE: readonly PermissionType[] = ["read", "write", "readwrite"];
 
 export function encodeRecords(records: AccessRecords): Uint8Array {
   const out = new FieldWriter();
-  const writeText = (one: string): void => out.bytes(Buffer.from(one));
+  const writeText = (text: string): void => out.bytes(Buffer.from(text));
   out.integer(records.revision);
   out.u8(Number(records.isTlsRequired));
   out.u8(Number(records.isAuthEnabled));
@@ -38,7 +38,7 @@ export function encodeRecords(records: AccessRecords): Uint8Array {
   out.list([...records.roles], ([name, permissions]) => {
     writeText(name);
     out.list(permissions, ({ type, key, rangeEnd }) => {
-      out.u8(TYPES.indexOf(type));
+      out.u8(PERMISSION_TYPES_BY_CODE.indexOf(type));
       out.bytes(key);
       out.bytes(rangeEnd);
     });
@@ -77,7 +77,7 @@ function readCertificate(reader: RecordReader): UserCertificate {
 }
 
 function readPermission(reader: RecordReader): KeyPermission {
-  const type = TYPES[reader.u8()];
+  const type = PERMISSION_TYPES_BY_CODE[reader.u8()];
   if (type === undefined) {
     throw new KvSnapshotError("damaged", "the snapshot is damaged: a permission has no valid type");
   }

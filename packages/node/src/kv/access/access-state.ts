@@ -9,12 +9,12 @@ import type {
 } from "@quorate/wire";
 import { issueTimeOf, UNRECORDED_SERIAL } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import { changeRecords } from "./access-changes.ts";
+import { applyAccessChanges } from "./access-changes.ts";
 import { encodeRecords } from "./access-codec.ts";
 import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";
 import { NO_RECORDS } from "./access-records.ts";
 import type { UnrecordedCredential } from "./restored-access.ts";
-import { isInPeriod, withIssuePeriod } from "./restored-access.ts";
+import { isInAcceptedIssuePeriod, withIssuePeriod } from "./restored-access.ts";
 import { ADMIN_RIGHTS, type KeyRights, keyRightsOf, Rights } from "./rights.ts";
 
 /**
@@ -89,7 +89,7 @@ export class AccessState {
 
   /** The state after all of `changes`, or the reason why none of them takes effect. */
   changed(changes: readonly AccessChange[], wallClockMs: number): AccessState | StoreRefusal {
-    const records = changeRecords(this.#records, changes, wallClockMs);
+    const records = applyAccessChanges(this.#records, changes, wallClockMs);
     if ("code" in records) return records;
     return records.revision === this.revision ? this : new AccessState(records);
   }
@@ -109,7 +109,9 @@ export class AccessState {
    */
   mayNeedNoRecord(name: string, serial: string): boolean {
     const { certificates = [] } = this.#records.users.get(name) ?? {};
-    return serial !== UNRECORDED_SERIAL && isInPeriod(certificates, issueTimeOf(serial));
+    return (
+      serial !== UNRECORDED_SERIAL && isInAcceptedIssuePeriod(certificates, issueTimeOf(serial))
+    );
   }
 
   /** Encodes the state for a snapshot. */
@@ -120,8 +122,8 @@ export class AccessState {
   /** The access state's contribution to the store's state hash. */
   digest(): readonly number[] {
     if (this.#digest !== null) return this.#digest;
-    const sum = hash("sha256", this.encode(), "buffer");
-    this.#digest = [sum.readUInt32BE(0), sum.readUInt32BE(4)];
+    const sha256 = hash("sha256", this.encode(), "buffer");
+    this.#digest = [sha256.readUInt32BE(0), sha256.readUInt32BE(4)];
     return this.#digest;
   }
 
@@ -145,7 +147,10 @@ export class AccessState {
       case "certificate":
         return user.certificates.some(({ serial }) => serial === credential.serial);
       case "externalCertificate":
-        if ("issuedAtMs" in credential && !isInPeriod(user.certificates, credential.issuedAtMs)) {
+        if (
+          "issuedAtMs" in credential &&
+          !isInAcceptedIssuePeriod(user.certificates, credential.issuedAtMs)
+        ) {
           return false;
         }
         return this.#records.revoked.get(name)?.includes(credential.serial) !== true;

@@ -21,7 +21,7 @@ export interface UnrecordedCredential {
  * When the principal's certificate was issued. Undefined unless it is an
  * {@link UnrecordedCredential}.
  */
-export function issueTimeIn(principal: Principal | null): number | undefined {
+export function certificateIssueTimeOf(principal: Principal | null): number | undefined {
   if (principal?.kind !== "user") return undefined;
   return (principal.credential as Partial<UnrecordedCredential>).issuedAtMs;
 }
@@ -42,12 +42,15 @@ export function withIssueTime(principal: Principal | null, issuedAtMs?: number):
  */
 export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
   if (period.untilMs <= period.fromMs) return records;
-  let freeRecords = ACCESS_LIMITS.certificates;
-  for (const { certificates } of records.users.values()) freeRecords -= certificates.length;
+  let freeCertificateSlots = ACCESS_LIMITS.certificates;
+  for (const { certificates } of records.users.values()) {
+    freeCertificateSlots -= certificates.length;
+  }
   const users = new Map<string, UserRecord>();
   for (const [name, user] of records.users) {
-    const fits = freeRecords > 0 && user.certificates.length < LIMITS.userCertificates.value;
-    if (fits) freeRecords -= 1;
+    const fits =
+      freeCertificateSlots > 0 && user.certificates.length < LIMITS.userCertificates.value;
+    if (fits) freeCertificateSlots -= 1;
     const certificates = [...user.certificates, recordOfPeriod(period)];
     users.set(name, fits ? { ...user, certificates } : user);
   }
@@ -58,7 +61,7 @@ export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): Ac
  * Whether `issuedAtMs` falls in a period that {@link withIssuePeriod} added to `records`. An
  * unknown time (null) matches any period.
  */
-export function isInPeriod(
+export function isInAcceptedIssuePeriod(
   records: readonly UserCertificate[],
   issuedAtMs: number | null,
 ): boolean {

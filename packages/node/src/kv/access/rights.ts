@@ -7,7 +7,7 @@ import { ALL_KEYS, RangeSet } from "./range-set.ts";
  */
 export type OwnerId = number;
 export const NO_OWNER: OwnerId = 0;
-export const ADMIN_OWNER: OwnerId = 1;
+export const ADMIN_OWNER_ID: OwnerId = 1;
 
 /**
  * The key ranges that a list of roles may read and write. Users with the same roles share one
@@ -58,7 +58,7 @@ export class Rights {
 }
 
 export const ADMIN_RIGHTS: Rights = new Rights(
-  ADMIN_OWNER,
+  ADMIN_OWNER_ID,
   null,
   ["root"],
   keyRightsOf(["root"], []),

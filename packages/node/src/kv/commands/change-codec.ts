@@ -20,16 +20,16 @@ import type {
   ListedChange,
   MixedChangeList,
 } from "./kv-command.ts";
-import { changeListOf, isKeySize, isValueSize } from "./kv-command.ts";
-import { decodeVersion3, packVersion3, writeVersion3 } from "./store-command-codec.ts";
+import { changeListOf, isValidKeySize, isValidValueSize } from "./kv-command.ts";
+import { decodeVersion3, prepareVersion3, writeVersion3 } from "./store-command-codec.ts";
 
-const CONDITION_BYTES = 8;
+const IF_REVISION_BYTES = 8;
 export const LENGTH_BYTES = 4;
 
 /** In versions 1 and 2 of the command encoding, the kind byte is the index in this list plus one. */
 const KINDS = ["put", "delete"] as const;
 
-const NO_ENVELOPE = { clusterTimeMs: 0, session: null, ifRevision: null } as const;
+const VERSION_1_DEFAULTS = { clusterTimeMs: 0, session: null, ifRevision: null } as const;
 
 /** One put or delete. An entry can contain several. */
 type Change = KeyChange & CommandEnvelope;
@@ -46,8 +46,8 @@ interface ChangeBytes {
 
 /** @throws TypeError if the key or value is not a Uint8Array. */
 export function encodeChange(change: Change, allocate: Allocate): Uint8Array {
-  const data = allocate(sizeOf(change));
-  write(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
+  const data = allocate(encodedSizeOf(change));
+  writeChange(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
   return data;
 }
 
@@ -56,16 +56,16 @@ export function encodeChanges(
   {
     changes,
     clusterTimeMs,
-    allowsGuardedWrites,
+    allowsCompactCasEncoding,
   }: (ChangeList | MixedChangeList) & EnvelopeToEncode,
   allocate: Allocate,
 ): Uint8Array {
-  const preparedChanges = changes.map((one) =>
-    one.kind === "txn" ? packVersion3(one, one, allowsGuardedWrites) : one,
+  const preparedChanges = changes.map((change) =>
+    change.kind === "txn" ? prepareVersion3(change, change, allowsCompactCasEncoding) : change,
   );
   let sizeBytes = HEADER_BYTES;
   for (const prepared of preparedChanges) {
-    sizeBytes += LENGTH_BYTES + ("key" in prepared ? sizeOf(prepared) : prepared.sizeBytes);
+    sizeBytes += LENGTH_BYTES + ("key" in prepared ? encodedSizeOf(prepared) : prepared.sizeBytes);
   }
   const data = allocate(sizeBytes);
   const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
@@ -75,7 +75,7 @@ export function encodeChanges(
     const from = at + LENGTH_BYTES;
     const end =
       "key" in prepared
-        ? write(data, view, from, prepared)
+        ? writeChange(data, view, from, prepared)
         : writeVersion3(data, view, from, prepared);
     view.setUint32(at, end - from);
     at = end;
@@ -83,36 +83,36 @@ export function encodeChanges(
   return data;
 }
 
-function sizeOf(change: Change): number {
+function encodedSizeOf(change: Change): number {
   const { key } = change;
   checkPassedBytes("key", key);
   if (change.kind === "put") checkPassedBytes("value", change.value);
   const valueBytes = change.kind === "put" ? change.value.length : 0;
-  return prefixBytesOf(flagsOf(change)) + 2 + key.length + valueBytes;
+  return bytesBeforeKeyLength(flagsOf(change)) + 2 + key.length + valueBytes;
 }
 
 /** Returns the offset after the change. */
-function write(data: Uint8Array, view: DataView, at: number, change: Change): number {
+function writeChange(data: Uint8Array, view: DataView, at: number, change: Change): number {
   const { key, session, ifRevision = null, clusterTimeMs } = change;
   const flags = flagsOf(change);
   writeHeader(view, at, { version: 2, kind: KINDS.indexOf(change.kind) + 1, flags, clusterTimeMs });
   if (ifRevision !== null) setSafeInteger(view, at + HEADER_BYTES, ifRevision);
-  const keyAt = at + prefixBytesOf(flags);
-  if (session !== null) writeSession(view, keyAt - SESSION_BYTES, session);
-  view.setUint16(keyAt, key.length);
-  data.set(key, keyAt + 2);
-  const valueAt = keyAt + 2 + key.length;
-  if (change.kind === "delete") return valueAt;
-  data.set(change.value, valueAt);
-  return valueAt + change.value.length;
+  const keyLengthOffset = at + bytesBeforeKeyLength(flags);
+  if (session !== null) writeSession(view, keyLengthOffset - SESSION_BYTES, session);
+  view.setUint16(keyLengthOffset, key.length);
+  data.set(key, keyLengthOffset + 2);
+  const valueOffset = keyLengthOffset + 2 + key.length;
+  if (change.kind === "delete") return valueOffset;
+  data.set(change.value, valueOffset);
+  return valueOffset + change.value.length;
 }
 
 function flagsOf({ ifRevision = null, session }: Change): number {
   return (ifRevision === null ? 0 : FLAG_CONDITION) | (session === null ? 0 : FLAG_SESSION);
 }
 
-function prefixBytesOf(flags: number): number {
-  const conditionBytes = (flags & FLAG_CONDITION) === 0 ? 0 : CONDITION_BYTES;
+function bytesBeforeKeyLength(flags: number): number {
+  const conditionBytes = (flags & FLAG_CONDITION) === 0 ? 0 : IF_REVISION_BYTES;
   return HEADER_BYTES + conditionBytes + ((flags & FLAG_SESSION) === 0 ? 0 : SESSION_BYTES);
 }
 
@@ -120,7 +120,7 @@ function prefixBytesOf(flags: number): number {
 export function decodeVersion1(kindNumber: number, data: Uint8Array): DecodedCommand {
   const kind = KINDS[kindNumber - 1];
   if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
-  return decodeKeyAndValue(kind, { data, from: 0, end: data.length }, 2, NO_ENVELOPE);
+  return decodeKeyAndValue(kind, { data, from: 0, end: data.length }, 2, VERSION_1_DEFAULTS);
 }
 
 /** Decodes a put or delete of version 2 from the bytes in [`from`, `end`). */
@@ -132,7 +132,7 @@ export function decodeChange(
 ): DecodedCommand {
   const flags = data[from + 2] ?? 0;
   if (flags > (FLAG_CONDITION | FLAG_SESSION)) return invalid(`flags ${flags} are invalid`);
-  const prefixBytes = prefixBytesOf(flags);
+  const prefixBytes = bytesBeforeKeyLength(flags);
   if (end - from < prefixBytes) return invalid(`${end - from} bytes are too few for a command`);
   const clusterTimeMs = readUint64(data, from + 3);
   if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
@@ -179,24 +179,31 @@ function decodeListItem(data: Uint8Array, from: number, end: number): DecodedCom
 function decodeKeyAndValue(
   kind: KeyChange["kind"],
   { data, from, end }: ChangeBytes,
-  at: number,
+  keyLengthOffset: number,
   { clusterTimeMs, session, ifRevision }: CommandEnvelope & { readonly ifRevision: number | null },
 ): DecodedCommand {
-  const keyAt = at + 2;
-  if (keyAt > end) return invalid(`${end - from} bytes are too few for a command`);
-  const keyBytes = ((data[at] ?? 0) << 8) | (data[at + 1] ?? 0);
-  const valueBytes = end - keyAt - keyBytes;
-  if (!isKeySize(keyBytes)) return invalid(`key length ${keyBytes} is out of range`);
+  const keyOffset = keyLengthOffset + 2;
+  if (keyOffset > end) return invalid(`${end - from} bytes are too few for a command`);
+  const keyBytes = ((data[keyLengthOffset] ?? 0) << 8) | (data[keyLengthOffset + 1] ?? 0);
+  const valueBytes = end - keyOffset - keyBytes;
+  if (!isValidKeySize(keyBytes)) return invalid(`key length ${keyBytes} is out of range`);
   if (valueBytes < 0) {
     return invalid(`key length ${keyBytes} overruns a command of ${end - from} bytes`);
   }
-  const key = data.subarray(keyAt, keyAt + keyBytes);
+  const key = data.subarray(keyOffset, keyOffset + keyBytes);
   if (kind === "delete") {
     return valueBytes === 0
       ? { kind, key, clusterTimeMs, session, ifRevision }
       : invalid(`${valueBytes} extra bytes follow the key of a delete`);
   }
-  return isValueSize(valueBytes)
-    ? { kind, key, value: data.subarray(keyAt + keyBytes, end), clusterTimeMs, session, ifRevision }
+  return isValidValueSize(valueBytes)
+    ? {
+        kind,
+        key,
+        value: data.subarray(keyOffset + keyBytes, end),
+        clusterTimeMs,
+        session,
+        ifRevision,
+      }
     : invalid(`value length ${valueBytes} is out of range`);
 }

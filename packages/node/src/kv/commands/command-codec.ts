@@ -22,7 +22,7 @@ import type {
   KvCommand,
   SessionCommand,
 } from "./kv-command.ts";
-import { isSessionTtl } from "./kv-command.ts";
+import { isValidSessionTtl } from "./kv-command.ts";
 import {
   commandOffset,
   decodeWithPrincipals,
@@ -30,7 +30,7 @@ import {
   withPrincipals,
 } from "./principal-codec.ts";
 import { isRandomId } from "../primitives/random-id.ts";
-import { decodeVersion3, encodeVersion3, STORE_KINDS } from "./store-command-codec.ts";
+import { decodeVersion3, encodeVersion3, STORE_COMMAND_KINDS } from "./store-command-codec.ts";
 import { decodeTimed, TIMED_VERSION, withTime } from "./time-codec.ts";
 
 /*
@@ -53,16 +53,16 @@ import { decodeTimed, TIMED_VERSION, withTime } from "./time-codec.ts";
  * These layouts must never change, because existing logs contain them. A new kind of command
  * needs a new number, and may be proposed only once every member supports it.
  */
-const KINDS = ["put", "delete", "openSession", "keepSession", "closeSession"] as const;
-type Kind = (typeof KINDS)[number];
+const VERSION_2_KINDS = ["put", "delete", "openSession", "keepSession", "closeSession"] as const;
+type Version2Kind = (typeof VERSION_2_KINDS)[number];
 const COMMAND_MIN_BYTES = 4;
 
 const NO_ENVELOPE: CommandEnvelope = { clusterTimeMs: 0, session: null };
 
 /**
- * Encodes a command whose fields have all been validated (`isKeySize`, `isValueSize`,
- * `isSessionTtl`, `isSessionOperation`). The envelope holds the command's times, session and
- * principal (sender). A change list ignores the envelope's session and principal, because each
+ * Encodes a command whose fields have all been validated (`isValidKeySize`, `isValidValueSize`,
+ * `isValidSessionTtl`, `isValidSessionOperation`). The envelope holds the command's times, session
+ * and principal (sender). A change list ignores the envelope's session and principal, because each
  * change has its own. A session command ignores the envelope's session.
  * @throws TypeError if the key or value is not a Uint8Array.
  */
@@ -81,9 +81,9 @@ function encodeWithPrincipals(
   envelope: EnvelopeToEncode,
   allocate: Allocate,
 ): Uint8Array {
-  const isList = command.kind === "changes" || command.kind === "mixedChanges";
+  const isChangeList = command.kind === "changes" || command.kind === "mixedChanges";
   const anonymous = encodeAnonymous(command, envelope, allocate);
-  return withPrincipals(anonymous, isList ? command.changes : [envelope], allocate);
+  return withPrincipals(anonymous, isChangeList ? command.changes : [envelope], allocate);
 }
 
 /**
@@ -117,22 +117,24 @@ function encodeSessionCommand(
   allocate: Allocate,
 ): Uint8Array {
   const ttl = command.kind === "openSession" ? [command.ttlMs] : [];
-  const numbers = command.sessionId === undefined ? ttl : [...ttl, command.sessionId];
-  const data = allocate(HEADER_BYTES + 8 * numbers.length);
+  const u64Fields = command.sessionId === undefined ? ttl : [...ttl, command.sessionId];
+  const data = allocate(HEADER_BYTES + 8 * u64Fields.length);
   const view = new DataView(data.buffer, data.byteOffset, data.length);
-  const kind = KINDS.indexOf(command.kind) + 1;
+  const kind = VERSION_2_KINDS.indexOf(command.kind) + 1;
   writeHeader(view, 0, { version: 2, kind, flags: 0, clusterTimeMs });
-  for (const [at, number] of numbers.entries()) setSafeInteger(view, HEADER_BYTES + 8 * at, number);
+  for (const [at, number] of u64Fields.entries()) {
+    setSafeInteger(view, HEADER_BYTES + 8 * at, number);
+  }
   return data;
 }
 
 /** Whether a command contains clients' writes. Session, lease and maintenance commands do not count. */
 export function isClientWrite(data: Uint8Array): boolean {
   // This runs for every proposal, so it reads only the version and the kind.
-  const at = commandOffset(data);
-  const version = data[at];
+  const offset = commandOffset(data);
+  const version = data[offset];
   if (version === 4) return true;
-  const kind = (version === 3 ? STORE_KINDS : KINDS)[(data[at + 1] ?? 0) - 1];
+  const kind = (version === 3 ? STORE_COMMAND_KINDS : VERSION_2_KINDS)[(data[offset + 1] ?? 0) - 1];
   return kind === "put" || kind === "delete" || kind === "txn" || kind === "application";
 }
 
@@ -141,8 +143,8 @@ export function isClientWrite(data: Uint8Array): boolean {
  * for every entry, so it reads only the header.
  */
 export function isMaintenance(data: Uint8Array): boolean {
-  const at = commandOffset(data);
-  return data[at] === 3 && STORE_KINDS[(data[at + 1] ?? 0) - 1] === "maintain";
+  const offset = commandOffset(data);
+  return data[offset] === 3 && STORE_COMMAND_KINDS[(data[offset + 1] ?? 0) - 1] === "maintain";
 }
 
 /**
@@ -150,8 +152,10 @@ export function isMaintenance(data: Uint8Array): boolean {
  * entry, so it decodes only upgrades.
  */
 export function upgradeLevelOf(data: Uint8Array): number {
-  const at = commandOffset(data);
-  if (data[at] !== 3 || STORE_KINDS[(data[at + 1] ?? 0) - 1] !== "upgrade") return 0;
+  const offset = commandOffset(data);
+  if (data[offset] !== 3 || STORE_COMMAND_KINDS[(data[offset + 1] ?? 0) - 1] !== "upgrade") {
+    return 0;
+  }
   const command = decodeCommand(data);
   return command.kind === "upgrade" ? command.level : 0;
 }
@@ -160,9 +164,9 @@ export function upgradeLevelOf(data: Uint8Array): number {
  * Whether a command is a single transaction or a lease revocation, either of which may write many
  * keys. Called for every entry, so it reads only the header.
  */
-export function mayWriteMany(data: Uint8Array): boolean {
-  const at = commandOffset(data);
-  const kind = data[at] === 3 ? STORE_KINDS[(data[at + 1] ?? 0) - 1] : null;
+export function mayWriteManyKeys(data: Uint8Array): boolean {
+  const offset = commandOffset(data);
+  const kind = data[offset] === 3 ? STORE_COMMAND_KINDS[(data[offset + 1] ?? 0) - 1] : null;
   return kind === "txn" || kind === "leaseRevoke";
 }
 
@@ -222,7 +226,7 @@ function decodeAnonymous(data: Uint8Array): DecodedCommand {
 }
 
 function decodeVersion2(kindNumber: number, data: Uint8Array): DecodedCommand {
-  const kind = KINDS[kindNumber - 1];
+  const kind = VERSION_2_KINDS[kindNumber - 1];
   if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
   return kind === "put" || kind === "delete"
     ? decodeChange(kind, data)
@@ -230,13 +234,13 @@ function decodeVersion2(kindNumber: number, data: Uint8Array): DecodedCommand {
 }
 
 function decodeSessionCommand(
-  kind: Exclude<Kind, "put" | "delete">,
+  kind: Exclude<Version2Kind, "put" | "delete">,
   data: Uint8Array,
 ): DecodedCommand {
   const flags = data[2] ?? 0;
   if (flags !== 0) return invalid(`flags ${flags} are invalid`);
-  const hasRandomId = kind === "openSession" && data.length === HEADER_BYTES + 16;
-  if (!hasRandomId && data.length !== HEADER_BYTES + 8) {
+  const hasSessionId = kind === "openSession" && data.length === HEADER_BYTES + 16;
+  if (!hasSessionId && data.length !== HEADER_BYTES + 8) {
     return invalid(`${kind} cannot have ${data.length} bytes`);
   }
   const clusterTimeMs = readUint64(data, 3);
@@ -244,10 +248,10 @@ function decodeSessionCommand(
   const ttlOrSessionId = readUint64(data, HEADER_BYTES);
   const envelope = { clusterTimeMs, session: null };
   if (kind === "openSession") {
-    if (!isSessionTtl(ttlOrSessionId)) {
+    if (!isValidSessionTtl(ttlOrSessionId)) {
       return invalid(`session TTL ${ttlOrSessionId} ms is out of range`);
     }
-    if (!hasRandomId) return { kind, ttlMs: ttlOrSessionId, ...envelope };
+    if (!hasSessionId) return { kind, ttlMs: ttlOrSessionId, ...envelope };
     const sessionId = readUint64(data, HEADER_BYTES + 8);
     return isRandomId(sessionId)
       ? { kind, ttlMs: ttlOrSessionId, sessionId, ...envelope }

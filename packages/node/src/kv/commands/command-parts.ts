@@ -1,7 +1,7 @@
 import type { SessionOperation } from "@quorate/wire";
 import { readUint64, setSafeInteger } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
-import { isSessionOperation } from "./kv-command.ts";
+import { isValidSessionOperation } from "./kv-command.ts";
 
 /* Parts shared by the layouts in command-codec.ts. */
 
@@ -46,7 +46,7 @@ export function readSession(data: Uint8Array, at: number): SessionOperation | "b
   const ackedBelow = readUint64(data, at + 16);
   const operation = { sessionId, serial, ackedBelow };
   const isSafe = Number.isSafeInteger(sessionId) && Number.isSafeInteger(serial);
-  return isSafe && isSessionOperation(operation) ? operation : "bad";
+  return isSafe && isValidSessionOperation(operation) ? operation : "bad";
 }
 
 export function invalid(reason: string): Extract<DecodedCommand, { readonly kind: "invalid" }> {

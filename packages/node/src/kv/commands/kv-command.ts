@@ -181,7 +181,7 @@ export interface EnvelopeToEncode extends CommandEnvelope {
    * Whether a compare-and-swap on one key may use its compact encoding (store level 10 and above).
    * Applies to all changes of a list.
    */
-  readonly allowsGuardedWrites?: boolean;
+  readonly allowsCompactCasEncoding?: boolean;
 }
 
 /**
@@ -198,17 +198,17 @@ export const SESSION_TTL_MIN_MS = 1000;
 const SESSION_TTL_MAX_MS: number = 24 * 60 * 60 * 1000;
 
 /** Whether a key may have this many bytes: 1 to {@link KEY_MAX_BYTES}. */
-export function isKeySize(sizeBytes: number): boolean {
+export function isValidKeySize(sizeBytes: number): boolean {
   return sizeBytes >= 1 && sizeBytes <= KEY_MAX_BYTES;
 }
 
 /** Whether a value may have this many bytes: 0 to {@link VALUE_MAX_BYTES}. */
-export function isValueSize(sizeBytes: number): boolean {
+export function isValidValueSize(sizeBytes: number): boolean {
   return sizeBytes <= VALUE_MAX_BYTES;
 }
 
 /** Whether `ttlMs` is a valid session TTL: 1 second to 24 hours. */
-export function isSessionTtl(ttlMs: number): boolean {
+export function isValidSessionTtl(ttlMs: number): boolean {
   return Number.isInteger(ttlMs) && ttlMs >= SESSION_TTL_MIN_MS && ttlMs <= SESSION_TTL_MAX_MS;
 }
 
@@ -216,6 +216,10 @@ export function isSessionTtl(ttlMs: number): boolean {
  * Whether the session fields are valid. Serial numbers start at 1. `ackedBelow` cannot exceed
  * `serial`, because the client cannot yet have received the reply to this very change.
  */
-export function isSessionOperation({ sessionId, serial, ackedBelow }: SessionOperation): boolean {
+export function isValidSessionOperation({
+  sessionId,
+  serial,
+  ackedBelow,
+}: SessionOperation): boolean {
   return sessionId >= 1 && serial >= 1 && ackedBelow <= serial;
 }

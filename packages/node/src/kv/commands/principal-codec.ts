@@ -18,13 +18,13 @@ import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
  * - the wrapped command
  */
 export const PRINCIPALS_VERSION = 5;
-const HEAD_BYTES = 6;
+const HEADER_BYTES = 6;
 
 /**
  * Caches each principal's serialized form, which is used to find duplicates. The cache is effective
  * because a connection reuses one principal object for all its requests.
  */
-const PRINCIPAL_KEYS = new WeakMap<Principal, string>();
+const SERIALIZED_PRINCIPAL_CACHE = new WeakMap<Principal, string>();
 
 /**
  * Prefixes an encoded command with the principals of `senders`. If no sender has a principal,
@@ -40,30 +40,30 @@ export function withPrincipals(
   const positionByKey = new Map<string, number>();
   const positions = senders.map(({ principal = null }) => {
     if (principal === null) return 0;
-    const key = principalKey(principal);
+    const key = serializedPrincipal(principal);
     if (!positionByKey.has(key)) positionByKey.set(key, distinct.push(principal));
     return positionByKey.get(key) ?? 0;
   });
   const table = encodePrincipals(distinct);
-  const positionsAt = HEAD_BYTES + table.length + 4;
-  const commandAt = positionsAt + 2 * positions.length;
-  const data = allocate(commandAt + command.length);
+  const positionsOffset = HEADER_BYTES + table.length + 4;
+  const commandStart = positionsOffset + 2 * positions.length;
+  const data = allocate(commandStart + command.length);
   const view = new DataView(data.buffer, data.byteOffset, data.length);
   view.setUint8(0, PRINCIPALS_VERSION);
   view.setUint8(1, 1);
   view.setUint32(2, table.length);
-  data.set(table, HEAD_BYTES);
-  view.setUint32(positionsAt - 4, positions.length);
-  positions.forEach((position, at) => view.setUint16(positionsAt + 2 * at, position));
-  data.set(command, commandAt);
+  data.set(table, HEADER_BYTES);
+  view.setUint32(positionsOffset - 4, positions.length);
+  positions.forEach((position, at) => view.setUint16(positionsOffset + 2 * at, position));
+  data.set(command, commandStart);
   return data;
 }
 
-function principalKey(principal: Principal): string {
-  let key = PRINCIPAL_KEYS.get(principal);
+function serializedPrincipal(principal: Principal): string {
+  let key = SERIALIZED_PRINCIPAL_CACHE.get(principal);
   if (key === undefined) {
     key = Buffer.from(encodePrincipals([principal])).toString("latin1");
-    PRINCIPAL_KEYS.set(principal, key);
+    SERIALIZED_PRINCIPAL_CACHE.set(principal, key);
   }
   return key;
 }
@@ -76,26 +76,26 @@ export function decodeWithPrincipals(
   data: Uint8Array,
   decodeInner: (data: Uint8Array) => DecodedCommand,
 ): DecodedCommand {
-  const positionsAt = HEAD_BYTES + readUint32(data, 2) + 4;
-  const count = readUint32(data, positionsAt - 4);
-  const commandAt = positionsAt + 2 * count;
-  const hasValidHeader = data[1] === 1 && commandAt < data.length;
+  const positionsOffset = HEADER_BYTES + readUint32(data, 2) + 4;
+  const count = readUint32(data, positionsOffset - 4);
+  const commandStart = positionsOffset + 2 * count;
+  const hasValidHeader = data[1] === 1 && commandStart < data.length;
   const principals = hasValidHeader
-    ? readPrincipals(data.subarray(HEAD_BYTES, positionsAt - 4))
+    ? decodePrincipalsOrNull(data.subarray(HEADER_BYTES, positionsOffset - 4))
     : null;
   if (principals === null) return MALFORMED;
-  const command = decodeInner(data.subarray(commandAt));
+  const command = decodeInner(data.subarray(commandStart));
   if (command.kind === "invalid") return command;
   const senders: readonly { principal?: Principal | null }[] =
     command.kind === "changes" || command.kind === "mixedChanges" ? command.changes : [command];
   if (senders.length !== count) return MALFORMED;
-  let at = positionsAt;
+  let offset = positionsOffset;
   for (const sender of senders) {
-    const position = ((data[at] ?? 0) << 8) | (data[at + 1] ?? 0);
+    const position = ((data[offset] ?? 0) << 8) | (data[offset + 1] ?? 0);
     const principal = principals[position - 1];
     if (principal !== undefined) sender.principal = principal;
     else if (position !== 0) return MALFORMED;
-    at += 2;
+    offset += 2;
   }
   return command;
 }
@@ -105,15 +105,15 @@ export function decodeWithPrincipals(
  * and its principals.
  */
 export function commandOffset(data: Uint8Array): number {
-  const at = data[0] === TIMED_VERSION ? TIME_BYTES : 0;
-  if (data[at] !== PRINCIPALS_VERSION) return at;
-  const countAt = at + HEAD_BYTES + readUint32(data, at + 2);
-  return countAt + 4 + 2 * readUint32(data, countAt);
+  const versionOffset = data[0] === TIMED_VERSION ? TIME_BYTES : 0;
+  if (data[versionOffset] !== PRINCIPALS_VERSION) return versionOffset;
+  const countOffset = versionOffset + HEADER_BYTES + readUint32(data, versionOffset + 2);
+  return countOffset + 4 + 2 * readUint32(data, countOffset);
 }
 
 const MALFORMED = invalid("the principals of the command are malformed");
 
-function readPrincipals(table: Uint8Array): Principal[] | null {
+function decodePrincipalsOrNull(table: Uint8Array): Principal[] | null {
   try {
     return decodePrincipals(table);
   } catch (error) {

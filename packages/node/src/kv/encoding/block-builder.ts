@@ -1,16 +1,16 @@
 import { crc32 } from "node:zlib";
 import { copyShared } from "@quorate/wire";
-import { BLOCK_HEAD_BYTES } from "./snapshot-format.ts";
+import { BLOCK_HEADER_BYTES } from "./snapshot-format.ts";
 
 /** Builds the blocks of a snapshot, reusing one buffer. */
 export class BlockBuilder {
   #bytes: Uint8Array<ArrayBuffer>;
   view: DataView;
-  #end = BLOCK_HEAD_BYTES;
+  #end = BLOCK_HEADER_BYTES;
   #blockAt = 0;
 
   constructor(expectedBytes: number) {
-    this.#bytes = new Uint8Array(BLOCK_HEAD_BYTES + expectedBytes);
+    this.#bytes = new Uint8Array(BLOCK_HEADER_BYTES + expectedBytes);
     this.view = new DataView(this.#bytes.buffer);
   }
 
@@ -21,13 +21,13 @@ export class BlockBuilder {
    */
   begin(prefixBytes: number): void {
     this.#end = 0;
-    this.reserve(prefixBytes + BLOCK_HEAD_BYTES);
+    this.reserve(prefixBytes + BLOCK_HEADER_BYTES);
     this.#blockAt = prefixBytes;
   }
 
   /** Bytes of the records so far. */
   get bodyBytes(): number {
-    return this.#end - this.#blockAt - BLOCK_HEAD_BYTES;
+    return this.#end - this.#blockAt - BLOCK_HEADER_BYTES;
   }
 
   /** Reserves `sizeBytes` more, and returns their offset in `view`. */
@@ -58,7 +58,7 @@ export class BlockBuilder {
 
   /** The records without the block header. Valid until the next block begins. */
   takeBody(): Uint8Array {
-    return this.#bytes.subarray(this.#blockAt + BLOCK_HEAD_BYTES, this.#end);
+    return this.#bytes.subarray(this.#blockAt + BLOCK_HEADER_BYTES, this.#end);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { getUint64 } from "./integers.ts";
-import { damaged } from "./snapshot-error.ts";
+import { damagedSnapshotError } from "./snapshot-error.ts";
 
 /**
  * Reads the fields of the records in one block of a snapshot. Reading past the end of the block
@@ -38,7 +38,7 @@ export class RecordReader {
 
   safeInteger(): number {
     const value = getUint64(this.#view, this.#advance(8));
-    if (!Number.isSafeInteger(value)) throw damaged("a number is too large");
+    if (!Number.isSafeInteger(value)) throw damagedSnapshotError("a number is too large");
     return value;
   }
 
@@ -59,7 +59,9 @@ export class RecordReader {
 
   #advance(sizeBytes: number): number {
     const at = this.#at;
-    if (at + sizeBytes > this.#bytes.length) throw damaged("a record ends outside its block");
+    if (at + sizeBytes > this.#bytes.length) {
+      throw damagedSnapshotError("a record ends outside its block");
+    }
     this.#at = at + sizeBytes;
     return at;
   }

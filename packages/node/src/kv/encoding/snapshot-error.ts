@@ -3,7 +3,8 @@ import { QuorateError } from "@quorate/wire";
 /**
  * - `foreign`: the bytes are not a snapshot of this store.
  * - `unsupportedVersion`: another version of the software wrote it.
- * - `application`: it holds an application's state, but this node was started without that application.
+ * - `application`: it holds an application's state, but this node was started without that
+ * application.
  * - `damaged`: a checksum, a length, a count or a record is wrong.
  * - `truncated`: the bytes end before the snapshot does.
  */
@@ -25,6 +26,6 @@ export class KvSnapshotError extends QuorateError {
   }
 }
 
-export function damaged(what: string): KvSnapshotError {
+export function damagedSnapshotError(what: string): KvSnapshotError {
   return new KvSnapshotError("damaged", `the snapshot is damaged: ${what}`);
 }

@@ -10,7 +10,7 @@
  * state hash is recomputed on restore. In format 3 it is computed from the stored CRCs of the
  * values; the block CRCs protect the values themselves.
  *
- * Each store level has its format (`formatOf`):
+ * Each store level has its format (`formatNumberOfLevel`):
  *
  *    2  holds only the newest value of each key
  *    3  adds leases, and all versions that are not compacted
@@ -25,7 +25,7 @@
  */
 export const MAGIC = 0x514b5653;
 export const PREAMBLE_BYTES = 8;
-export const BLOCK_HEAD_BYTES = 8;
+export const BLOCK_HEADER_BYTES = 8;
 /** Maximum size of a block: the target size, plus one record of the maximum size. */
 export const BLOCK_BODY_MAX_BYTES: number = 4 * 1024 * 1024;
 /** The largest target size of a block. */
@@ -36,7 +36,10 @@ export const BLOCK_TARGET_MAX_BYTES: number = 1024 * 1024;
  * 3 on, also u64 compactRevision plus one, and u64 number of keys.
  */
 export const TAG_HEADER = 1;
-/** Key, in format 2: u16 key length, u32 value length, u64 createRevision, modRevision, version; key, value. */
+/**
+ * Key, in format 2: u16 key length, u32 value length, u64 createRevision, modRevision, version;
+ * key, value.
+ */
 export const TAG_KEY = 2;
 export const KEY_RECORD_BYTES = 31;
 /**
@@ -65,7 +68,7 @@ export const VERSION_ROW_BYTES = 44;
  * From format 9 on, a row ends with a stamp, which holds the write's time and author. See
  * primitives/stamp.ts.
  */
-export const STAMP_AT = 44;
+export const STAMP_OFFSET = 44;
 export const STAMPED_ROW_BYTES = 52;
 /**
  * Lease, in format 3: u64 id, ttl in ms, expiry in ms of cluster time. Leases come before all key
@@ -78,7 +81,7 @@ export const LEASE_RECORD_BYTES = 25;
  * boundary between two chunks that the application's `save` produced.
  */
 export const TAG_APPLICATION = 7;
-export const APPLICATION_RECORD_BYTES = 5;
+export const APPLICATION_RECORD_HEADER_BYTES = 5;
 /**
  * Epoch, in format 4: u64 number, id, revision. Each new leader starts an epoch with a random id,
  * so that diverged histories can be detected. The records run from oldest to newest.

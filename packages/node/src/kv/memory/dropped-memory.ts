@@ -3,18 +3,18 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 /** A garbage collection is requested once this much memory has been reported as unreferenced. */
-const DROPPED_MAX_BYTES = 32 * 1024 * 1024;
+const GC_THRESHOLD_BYTES = 32 * 1024 * 1024;
 /**
  * If a requested collection has not finished after this long, one is forced. That happens when the
  * process allocates little, so the pause delays few requests.
  */
 const FORCE_AFTER_MS = 1000;
 
-const MARKING_BEGINS = constants.NODE_PERFORMANCE_GC_INCREMENTAL;
-const FULL_COLLECTION = constants.NODE_PERFORMANCE_GC_MAJOR;
+const GC_KIND_MARKING_START = constants.NODE_PERFORMANCE_GC_INCREMENTAL;
+const GC_KIND_FULL_COLLECTION = constants.NODE_PERFORMANCE_GC_MAJOR;
 
-let mayCollect = false;
-let droppedBytes = 0;
+let isManualGcEnabled = false;
+let unreferencedBytes = 0;
 let isCollecting = false;
 let forceGc: (() => void) | null = null;
 
@@ -23,7 +23,7 @@ let forceGc: (() => void) | null = null;
  * so only the daemon calls it.
  */
 export function enableManualGc(): void {
-  mayCollect = true;
+  isManualGcEnabled = true;
 }
 
 /**
@@ -31,7 +31,7 @@ export function enableManualGc(): void {
  * an ArrayBuffer, which V8 frees without being prompted.
  */
 export function allocateSlab(bytes: number): ArrayBufferLike {
-  return mayCollect ? new SharedArrayBuffer(bytes) : new ArrayBuffer(bytes);
+  return isManualGcEnabled ? new SharedArrayBuffer(bytes) : new ArrayBuffer(bytes);
 }
 
 /**
@@ -40,15 +40,15 @@ export function allocateSlab(bytes: number): ArrayBufferLike {
  * store causes fewer collections. The drawback is that unreferenced buffers pile up, so this
  * function requests a collection when there are enough of them.
  */
-export function noteDropped(bytes: number): void {
-  if (!mayCollect) return;
-  droppedBytes += bytes;
-  if (droppedBytes < DROPPED_MAX_BYTES || isCollecting) return;
-  droppedBytes = 0;
+export function reportUnreferenced(bytes: number): void {
+  if (!isManualGcEnabled) return;
+  unreferencedBytes += bytes;
+  if (unreferencedBytes < GC_THRESHOLD_BYTES || isCollecting) return;
+  unreferencedBytes = 0;
   isCollecting = true;
   collectIncrementally(() => {
     isCollecting = false;
-    noteDropped(0);
+    reportUnreferenced(0);
   });
 }
 
@@ -57,7 +57,7 @@ export function noteDropped(bytes: number): void {
  * pauses the process, so avoid it in a member that is serving requests.
  */
 export function forceGarbageCollection(): void {
-  if (!mayCollect) return;
+  if (!isManualGcEnabled) return;
   forceGc ??= exposeGcFunction();
   forceGc();
 }
@@ -77,15 +77,17 @@ function collectIncrementally(done: () => void): void {
     clearTimeout(timer);
     done();
   };
-  const requestedMs = performance.now();
-  let hasBegun = false;
+  const requestedAtMs = performance.now();
+  let doesNextCollectionCount = false;
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      const kind = entry.startTime < requestedMs ? null : kindOf(entry);
-      if (kind === FULL_COLLECTION && hasBegun) return end();
+      const kind = entry.startTime < requestedAtMs ? null : kindOf(entry);
+      if (kind === GC_KIND_FULL_COLLECTION && doesNextCollectionCount) return end();
       // A collection that ends before any start was seen was already in progress. Wait for the end
       // of the next collection.
-      if (kind === MARKING_BEGINS || kind === FULL_COLLECTION) hasBegun = true;
+      if (kind === GC_KIND_MARKING_START || kind === GC_KIND_FULL_COLLECTION) {
+        doesNextCollectionCount = true;
+      }
     }
   });
   const timer = setTimeout(() => {

@@ -1,7 +1,7 @@
-import { LOOP_MAX_BYTES } from "../primitives/compare-bytes.ts";
+import { COMPARE_LOOP_MAX_BYTES } from "../primitives/compare-bytes.ts";
 import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
-import { allocateSlab, noteDropped } from "./dropped-memory.ts";
+import { allocateSlab, reportUnreferenced } from "./dropped-memory.ts";
 
 /**
  * Size of a slab, a buffer that holds key-value pairs. A pair's location is `slab.number *
@@ -19,17 +19,17 @@ const FIRST_SLAB_BYTES = SMALL_PAIR_MAX_BYTES;
  */
 export const PAIR_HEADER_BYTES = 12;
 /** Number of empty slabs that are kept for reuse. */
-const SPARES_MAX = 4;
+const SPARE_SLABS_MAX = 4;
 /**
  * A large store may keep more empty slabs, up to this fraction of its memory, because it frees many
  * slabs at a time.
  */
-const SPARES_SHARE = 1 / 8;
+const SPARE_MEMORY_FRACTION = 1 / 8;
 /**
  * One compaction step examines at most this many values, and copies about this many bytes at most.
  */
-const STEP_VALUES = 16;
-const STEP_BYTES = 32 * 1024;
+const COMPACTION_STEP_MAX_VALUES = 16;
+const COMPACTION_STEP_MAX_BYTES = 32 * 1024;
 
 /** Consecutive pairs in a larger buffer, in the layout of a slab. */
 export interface PairRun {
@@ -79,7 +79,7 @@ interface Slab {
 export class ValueSlabs {
   readonly #owner: SlabOwner;
   readonly #slabs: (Slab | null)[] = [];
-  readonly #freeNumbers: number[] = [];
+  readonly #freeSlabNumbers: number[] = [];
   readonly #spareBuffers: ArrayBufferLike[] = [];
   /**
    * Slabs that are mostly garbage, in the order of compaction. A slab that has no live pairs left
@@ -87,7 +87,7 @@ export class ValueSlabs {
    */
   readonly #compactionQueue: Slab[] = [];
   #compactionOffset = 0;
-  #current: Slab | null = null;
+  #currentSlab: Slab | null = null;
   #reservedBytes = 0;
   /** Slabs that count as {@link borrowedBytes}. */
   #borrowingSlabs = new Set<Slab>();
@@ -104,7 +104,7 @@ export class ValueSlabs {
 
   /**
    * Size of the live pairs that are borrowed: they point into a log entry's buffer instead of being
-   * copied. Counts only the pairs stored since the last call of {@link forgetLenders}.
+   * copied. Counts only the pairs stored since the last call of {@link resetBorrowedBytes}.
    */
   get borrowedBytes(): number {
     return this.#borrowedBytes;
@@ -114,7 +114,7 @@ export class ValueSlabs {
    * Resets {@link borrowedBytes}. Call when all entries so far are about to leave the log, which
    * makes the store the only owner of their memory.
    */
-  forgetLenders(): void {
+  resetBorrowedBytes(): void {
     this.#borrowingSlabs = new Set();
     this.#borrowedBytes = 0;
   }
@@ -124,8 +124,8 @@ export class ValueSlabs {
    * unless their buffer is immutable and can be shared.
    */
   store(slot: number, key: Uint8Array, value: Uint8Array): number {
-    if (isLasting(value) && isRightBefore(key, value)) return this.#borrow(slot, key, value);
-    const slab = this.#slabFor(storedPairBytes(key.length + value.length));
+    if (isLasting(value) && areContiguous(key, value)) return this.#borrow(slot, key, value);
+    const slab = this.#slabWithRoomFor(storedPairBytes(key.length + value.length));
     const at = slab.end + PAIR_HEADER_BYTES;
     slab.bytes.set(key, at);
     copyShared(value, slab.bytes, at + key.length);
@@ -136,21 +136,25 @@ export class ValueSlabs {
   storeRun(run: PairRun, locations: Float64Array): void {
     const { view, count } = run;
     /** Start of the pairs that are not copied yet. They go into `slab` in one copy. */
-    let from = run.at;
+    let uncopiedStart = run.at;
     let slab: Slab | null = null;
-    let at = from;
+    let at = uncopiedStart;
     for (let pair = 0; pair < count; pair++) {
       const size = storedPairBytes(view.getUint32(at + 4) + view.getUint32(at + 8));
       const canShareSlab = slab?.holdsManyPairs === true && size <= SMALL_PAIR_MAX_BYTES;
-      if (slab === null || !canShareSlab || slab.end + at + size - from > slab.bytes.length) {
-        if (slab !== null) append(slab, run, from, at);
-        from = at;
-        slab = this.#slabFor(size);
+      if (
+        slab === null ||
+        !canShareSlab ||
+        slab.end + at + size - uncopiedStart > slab.bytes.length
+      ) {
+        if (slab !== null) append(slab, run, uncopiedStart, at);
+        uncopiedStart = at;
+        slab = this.#slabWithRoomFor(size);
       }
-      locations[pair] = slab.number * SLAB_BYTES + slab.end + at - from;
+      locations[pair] = slab.number * SLAB_BYTES + slab.end + at - uncopiedStart;
       at += size;
     }
-    if (slab !== null) append(slab, run, from, at);
+    if (slab !== null) append(slab, run, uncopiedStart, at);
   }
 
   /** Length of the value at `location`, in bytes. */
@@ -159,7 +163,7 @@ export class ValueSlabs {
   }
 
   /** A view of the value at `location`, valid until any value changes. */
-  viewAt(location: number): Uint8Array {
+  valueViewAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
     if (slab.borrowedPair !== null) return slab.borrowedPair.subarray(this.keyBytesAt(location));
     const offset = location % SLAB_BYTES;
@@ -171,8 +175,8 @@ export class ValueSlabs {
    * The value at `location`, valid even after the pair is moved or freed. A large value is returned
    * without copying, so the caller must not modify the result.
    */
-  lastingAt(location: number): Uint8Array {
-    const value = this.viewAt(location);
+  stableValueAt(location: number): Uint8Array {
+    const value = this.valueViewAt(location);
     if (!this.#slabAt(location).holdsManyPairs) return value;
     // Uses Node's pool: for a small value, a separate allocation would cost more than the rest of
     // the read.
@@ -225,7 +229,7 @@ export class ValueSlabs {
     const { bytes, view } = this.#slabAt(location);
     const offset = location % SLAB_BYTES;
     if (view.getUint32(offset + 4) !== key.length) return false;
-    if (key.length > LOOP_MAX_BYTES) return this.compareKey(location, key) === 0;
+    if (key.length > COMPARE_LOOP_MAX_BYTES) return this.compareKey(location, key) === 0;
     const start = offset + PAIR_HEADER_BYTES;
     for (let at = 0; at < key.length; at++) if (bytes[start + at] !== key[at]) return false;
     return true;
@@ -241,7 +245,7 @@ export class ValueSlabs {
     const length = view.getUint32(offset + 4);
     const start = offset + PAIR_HEADER_BYTES;
     const commonLength = Math.min(length, keyBytes);
-    if (commonLength > LOOP_MAX_BYTES) {
+    if (commonLength > COMPARE_LOOP_MAX_BYTES) {
       const other = keyBytes === key.length ? key : key.subarray(from, from + keyBytes);
       return Buffer.compare(bytes.subarray(start, start + length), other);
     }
@@ -262,16 +266,16 @@ export class ValueSlabs {
   free(location: number): void {
     const slab = this.#slabAt(location);
     slab.liveBytes -= sizeAt(slab, location % SLAB_BYTES);
-    if (slab !== this.#current) this.#reclaim(slab);
+    if (slab !== this.#currentSlab) this.#releaseOrQueueCompaction(slab);
   }
 
   /** Does one bounded step of compaction, if any is due. Locations may change. */
   compactStep(): void {
     const [slab] = this.#compactionQueue;
     if (slab === undefined) return;
-    let bytesLeft = STEP_BYTES;
+    let bytesLeft = COMPACTION_STEP_MAX_BYTES;
     for (
-      let valuesLeft = STEP_VALUES;
+      let valuesLeft = COMPACTION_STEP_MAX_VALUES;
       valuesLeft > 0 && bytesLeft > 0 && slab.liveBytes > 0;
       valuesLeft--
     ) {
@@ -282,7 +286,7 @@ export class ValueSlabs {
       const location = slab.number * SLAB_BYTES + offset;
       this.#compactionOffset += size;
       if (this.#owner.locationOf(slot) !== location) continue;
-      const newLocation = this.store(slot, this.keyAt(location), this.viewAt(location));
+      const newLocation = this.store(slot, this.keyAt(location), this.valueViewAt(location));
       this.#owner.moved(slot, newLocation);
       slab.liveBytes -= size;
       bytesLeft -= size;
@@ -294,7 +298,7 @@ export class ValueSlabs {
   }
 
   #borrow(slot: number, key: Uint8Array, value: Uint8Array): number {
-    const slab = this.#open(allocateSlab(storedPairBytes(key.length)), false);
+    const slab = this.#addSlab(allocateSlab(storedPairBytes(key.length)), false);
     slab.bytes.set(key, PAIR_HEADER_BYTES);
     slab.borrowedPair = new Uint8Array(key.buffer, key.byteOffset, key.length + value.length);
     this.#borrowingSlabs.add(slab);
@@ -315,14 +319,14 @@ export class ValueSlabs {
     return slab.number * SLAB_BYTES + offset;
   }
 
-  #slabFor(size: number): Slab {
-    if (size > SMALL_PAIR_MAX_BYTES) return this.#open(allocateSlab(size), false);
-    const current = this.#current;
+  #slabWithRoomFor(size: number): Slab {
+    if (size > SMALL_PAIR_MAX_BYTES) return this.#addSlab(allocateSlab(size), false);
+    const current = this.#currentSlab;
     if (current !== null && current.end + size <= current.bytes.length) return current;
     const buffer = current === null ? allocateSlab(FIRST_SLAB_BYTES) : this.#emptyBuffer();
-    const next = this.#open(buffer, true);
-    this.#current = next;
-    if (current !== null) this.#reclaim(current);
+    const next = this.#addSlab(buffer, true);
+    this.#currentSlab = next;
+    if (current !== null) this.#releaseOrQueueCompaction(current);
     return next;
   }
 
@@ -330,8 +334,8 @@ export class ValueSlabs {
     return this.#spareBuffers.pop() ?? allocateSlab(SLAB_BYTES);
   }
 
-  #open(buffer: ArrayBufferLike, holdsManyPairs: boolean): Slab {
-    const number = this.#freeNumbers.pop() ?? this.#slabs.length;
+  #addSlab(buffer: ArrayBufferLike, holdsManyPairs: boolean): Slab {
+    const number = this.#freeSlabNumbers.pop() ?? this.#slabs.length;
     const bytes = new Uint8Array(buffer);
     const view = new DataView(buffer);
     const slab: Slab = {
@@ -353,7 +357,7 @@ export class ValueSlabs {
    * Releases a slab if it has no live pairs, or queues it for compaction if it is mostly dead. The
    * slab must not be the one that is still being appended to.
    */
-  #reclaim(slab: Slab): void {
+  #releaseOrQueueCompaction(slab: Slab): void {
     if (slab.isQueuedForCompaction || slab.liveBytes > slab.end / 2) return;
     if (slab.liveBytes === 0) {
       this.#release(slab);
@@ -365,15 +369,18 @@ export class ValueSlabs {
 
   #release(slab: Slab): void {
     this.#slabs[slab.number] = null;
-    this.#freeNumbers.push(slab.number);
+    this.#freeSlabNumbers.push(slab.number);
     const borrowedBytes = slab.borrowedPair?.length ?? 0;
     if (this.#borrowingSlabs.delete(slab)) this.#borrowedBytes -= borrowedBytes;
     this.#reservedBytes -= slab.bytes.byteLength + borrowedBytes;
     const isReusable = slab.holdsManyPairs && slab.bytes.byteLength === SLAB_BYTES;
     if (isReusable) this.#spareBuffers.push(slab.bytes.buffer);
-    else noteDropped(slab.bytes.byteLength + borrowedBytes);
-    const sparesMax = Math.max(SPARES_MAX, (SPARES_SHARE * this.#reservedBytes) / SLAB_BYTES);
-    noteDropped(this.#spareBuffers.splice(sparesMax).length * SLAB_BYTES);
+    else reportUnreferenced(slab.bytes.byteLength + borrowedBytes);
+    const sparesMax = Math.max(
+      SPARE_SLABS_MAX,
+      (SPARE_MEMORY_FRACTION * this.#reservedBytes) / SLAB_BYTES,
+    );
+    reportUnreferenced(this.#spareBuffers.splice(sparesMax).length * SLAB_BYTES);
   }
 
   #slabAt(location: number): Slab {
@@ -383,7 +390,7 @@ export class ValueSlabs {
   }
 }
 
-function isRightBefore(key: Uint8Array, value: Uint8Array): boolean {
+function areContiguous(key: Uint8Array, value: Uint8Array): boolean {
   return key.buffer === value.buffer && key.byteOffset + key.length === value.byteOffset;
 }
 

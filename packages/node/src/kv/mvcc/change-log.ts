@@ -1,7 +1,7 @@
 import { assert } from "../../raft/index.ts";
 
 const CHUNK_BITS = 12;
-const CHUNK_CHANGES = 1 << CHUNK_BITS;
+const CHANGES_PER_CHUNK = 1 << CHUNK_BITS;
 
 interface Chunk {
   readonly revisions: Float64Array;
@@ -16,11 +16,11 @@ interface Chunk {
 export class ChangeLog {
   readonly #chunks: Chunk[] = [];
   /** Position of the first change in the first chunk. */
-  #chunksStart = 0;
+  #firstChunkPosition = 0;
   #start = 0;
   #end = 0;
   /** Readers do not see the changes from this position on. */
-  hiddenFrom: number = Infinity;
+  firstHiddenPosition: number = Infinity;
 
   /** Position of the oldest change. */
   get start(): number {
@@ -29,18 +29,18 @@ export class ChangeLog {
 
   /** Position of the next change. */
   get end(): number {
-    return Math.min(this.#end, this.hiddenFrom);
+    return Math.min(this.#end, this.firstHiddenPosition);
   }
 
   get reservedBytes(): number {
-    return this.#chunks.length * CHUNK_CHANGES * 12;
+    return this.#chunks.length * CHANGES_PER_CHUNK * 12;
   }
 
   push(revision: number, version: number): void {
-    const offset = this.#offset(this.#end);
+    const offset = this.#offsetInChunk(this.#end);
     if (offset === 0) {
-      const revisions = new Float64Array(CHUNK_CHANGES);
-      this.#chunks.push({ revisions, versions: new Uint32Array(CHUNK_CHANGES) });
+      const revisions = new Float64Array(CHANGES_PER_CHUNK);
+      this.#chunks.push({ revisions, versions: new Uint32Array(CHANGES_PER_CHUNK) });
     }
     const { revisions, versions } = this.#chunkOf(this.#end);
     revisions[offset] = revision;
@@ -52,17 +52,17 @@ export class ChangeLog {
   shift(): void {
     assert(this.#start < this.#end, "there is no change to remove");
     this.#start += 1;
-    if (this.#start - this.#chunksStart < CHUNK_CHANGES) return;
+    if (this.#start - this.#firstChunkPosition < CHANGES_PER_CHUNK) return;
     this.#chunks.shift();
-    this.#chunksStart += CHUNK_CHANGES;
+    this.#firstChunkPosition += CHANGES_PER_CHUNK;
   }
 
-  revisionAt(at: number): number {
-    return this.#chunkOf(at).revisions[this.#offset(at)] ?? 0;
+  revisionAt(position: number): number {
+    return this.#chunkOf(position).revisions[this.#offsetInChunk(position)] ?? 0;
   }
 
-  versionAt(at: number): number {
-    return this.#chunkOf(at).versions[this.#offset(at)] ?? 0;
+  versionAt(position: number): number {
+    return this.#chunkOf(position).versions[this.#offsetInChunk(position)] ?? 0;
   }
 
   /** Position of the first change at or after `revision`. */
@@ -77,13 +77,14 @@ export class ChangeLog {
     return low;
   }
 
-  #chunkOf(at: number): Chunk {
-    const chunk = this.#chunks[Math.floor((at - this.#chunksStart) / CHUNK_CHANGES)];
+  #chunkOf(position: number): Chunk {
+    const chunk =
+      this.#chunks[Math.floor((position - this.#firstChunkPosition) / CHANGES_PER_CHUNK)];
     assert(chunk !== undefined, "no change has this position");
     return chunk;
   }
 
-  #offset(at: number): number {
-    return (at - this.#chunksStart) % CHUNK_CHANGES;
+  #offsetInChunk(position: number): number {
+    return (position - this.#firstChunkPosition) % CHANGES_PER_CHUNK;
   }
 }

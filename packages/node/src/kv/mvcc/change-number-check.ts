@@ -4,7 +4,7 @@ import { StateHash } from "../primitives/state-hash.ts";
  * The check keeps one counter per revision, in chunks of this many. Chunks are allocated on demand,
  * because a damaged snapshot header may claim a huge range of revisions.
  */
-const CHUNK_REVISIONS = 256;
+const REVISIONS_PER_CHUNK = 256;
 
 /**
  * Checks that a snapshot's changes within each revision are numbered 0, 1, 2, … without gaps or
@@ -18,16 +18,16 @@ export class ChangeNumberCheck {
   readonly #firstRevision: number;
   readonly #lastRevision: number;
   readonly #compactRevision: number;
-  readonly #counts = new Map<number, Uint32Array>();
+  readonly #arrivalCountsByChunk = new Map<number, Uint32Array>();
   readonly #hashInput = new Float64Array(2);
   readonly #hashAtCompaction = new StateHash();
   readonly #hashAfterCompaction = new StateHash();
-  #total = 0;
+  #totalChanges = 0;
 
-  /** The changes belong to revisions `first` to `last`. */
-  constructor(first: number, last: number, compactRevision: number) {
-    this.#firstRevision = first;
-    this.#lastRevision = last;
+  /** The changes belong to revisions `firstRevision` to `lastRevision`. */
+  constructor(firstRevision: number, lastRevision: number, compactRevision: number) {
+    this.#firstRevision = firstRevision;
+    this.#lastRevision = lastRevision;
     this.#compactRevision = compactRevision;
   }
 
@@ -36,7 +36,8 @@ export class ChangeNumberCheck {
     // Expect at least one change per revision, except for the first revision, whose changes may
     // have been freed.
     return (
-      this.#hashAfterCompaction.isEmpty && this.#lastRevision - this.#firstRevision <= this.#total
+      this.#hashAfterCompaction.isEmpty &&
+      this.#lastRevision - this.#firstRevision <= this.#totalChanges
     );
   }
 
@@ -50,33 +51,33 @@ export class ChangeNumberCheck {
   }
 
   /**
-   * Counts the change that has the number `sub` within `revision`. Returns false if the revision is
-   * out of range.
+   * Counts the change that has the number `changeNumber` within `revision`. Returns false if the
+   * revision is out of range.
    */
-  add(revision: number, sub: number): boolean {
+  add(revision: number, changeNumber: number): boolean {
     if (revision < this.#firstRevision || revision > this.#lastRevision) return false;
     const offset = revision - this.#firstRevision;
-    const counts = this.#chunkOf(Math.floor(offset / CHUNK_REVISIONS));
-    const count = counts[offset % CHUNK_REVISIONS] ?? 0;
-    counts[offset % CHUNK_REVISIONS] = count + 1;
-    this.#total += 1;
-    if (sub === count) return true;
+    const counts = this.#chunkOf(Math.floor(offset / REVISIONS_PER_CHUNK));
+    const arrivalPosition = counts[offset % REVISIONS_PER_CHUNK] ?? 0;
+    counts[offset % REVISIONS_PER_CHUNK] = arrivalPosition + 1;
+    this.#totalChanges += 1;
+    if (changeNumber === arrivalPosition) return true;
     const hash =
       revision === this.#compactRevision ? this.#hashAtCompaction : this.#hashAfterCompaction;
     const hashInput = this.#hashInput;
     hashInput[0] = revision;
-    hashInput[1] = sub;
+    hashInput[1] = changeNumber;
     hash.add(hashInput);
-    hashInput[1] = count;
+    hashInput[1] = arrivalPosition;
     hash.remove(hashInput);
     return true;
   }
 
-  #chunkOf(number: number): Uint32Array {
-    const known = this.#counts.get(number);
-    if (known !== undefined) return known;
-    const counts = new Uint32Array(CHUNK_REVISIONS);
-    this.#counts.set(number, counts);
+  #chunkOf(chunkIndex: number): Uint32Array {
+    const existingChunk = this.#arrivalCountsByChunk.get(chunkIndex);
+    if (existingChunk !== undefined) return existingChunk;
+    const counts = new Uint32Array(REVISIONS_PER_CHUNK);
+    this.#arrivalCountsByChunk.set(chunkIndex, counts);
     return counts;
   }
 }

@@ -19,7 +19,7 @@ export function pushInOrder(
   const inOrder = new Uint32Array(slots.length).fill(NO_VERSION);
   for (const slot of slots) {
     const offset = versions.modRevisionOf(slot) - first;
-    const position = (positions[offset] ?? 0) + versions.subOf(slot);
+    const position = (positions[offset] ?? 0) + versions.subRevisionOf(slot);
     const isWithinRevision = position < (positions[offset + 1] ?? 0);
     if (!isWithinRevision || inOrder[position] !== NO_VERSION) return false;
     inOrder[position] = slot;

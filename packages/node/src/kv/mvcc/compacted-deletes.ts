@@ -3,16 +3,16 @@ import { keyText } from "../primitives/compare-bytes.ts";
 
 /** These two limits bound the summary of compacted deletes to about 1 MiB. */
 export const SPANS_MAX = 4096;
-export const SPAN_KEY_BYTES = 128;
+export const SPAN_KEY_MAX_BYTES = 128;
 /**
  * The CPU cost, in work units (ports/work.ts), of recording one delete, including the amortized
  * cost of merging spans.
  */
-export const SPAN_WORK = 30;
+export const WORK_PER_SUMMARIZED_DELETE = 30;
 
 /**
  * A key range, from `first` to `last` inclusive, in which keys may have been deleted. Both bounds
- * are cut to {@link SPAN_KEY_BYTES} and converted by {@link keyText}.
+ * are cut to {@link SPAN_KEY_MAX_BYTES} and converted by {@link keyText}.
  */
 export interface DeletedSpan {
   readonly first: string;
@@ -34,12 +34,12 @@ export interface DeletedSpan {
  * is not part of the state hash.
  */
 export class CompactedDeletes {
-  #since: number;
+  #sinceRevision: number;
   /** Sorted and disjoint. */
   #spans: DeletedSpan[];
 
   constructor(since = -1, spans: readonly DeletedSpan[] = []) {
-    this.#since = since;
+    this.#sinceRevision = since;
     this.#spans = [...spans];
   }
 
@@ -48,7 +48,7 @@ export class CompactedDeletes {
    * non-automatic compaction.
    */
   get since(): number {
-    return this.#since;
+    return this.#sinceRevision;
   }
 
   get spans(): readonly DeletedSpan[] {
@@ -56,24 +56,26 @@ export class CompactedDeletes {
   }
 
   forgetBefore(revision: number): void {
-    if (revision <= this.#since) return;
-    this.#since = revision;
-    if (this.#spans.length > 0) this.#spans = this.#spans.filter((one) => one.revision >= revision);
+    if (revision <= this.#sinceRevision) return;
+    this.#sinceRevision = revision;
+    if (this.#spans.length > 0) {
+      this.#spans = this.#spans.filter((span) => span.revision >= revision);
+    }
   }
 
   /** Deletes may be added repeatedly, and in any order. */
   add(key: Uint8Array, revision: number, sub: number | null): void {
-    const text = keyText(key.subarray(0, SPAN_KEY_BYTES));
+    const truncatedKey = keyText(key.subarray(0, SPAN_KEY_MAX_BYTES));
     const spans = this.#spans;
-    const at = countWhile(spans, ({ last }) => last < text);
+    const at = countWhile(spans, ({ last }) => last < truncatedKey);
     const span = spans[at];
     const added = {
-      first: text,
-      last: text,
+      first: truncatedKey,
+      last: truncatedKey,
       revision,
-      sub: key.length < SPAN_KEY_BYTES ? sub : null,
+      sub: key.length < SPAN_KEY_MAX_BYTES ? sub : null,
     };
-    if (span === undefined || span.first > text) spans.splice(at, 0, added);
+    if (span === undefined || span.first > truncatedKey) spans.splice(at, 0, added);
     else if (revision > span.revision && span.first === span.last) spans[at] = added;
     else if (revision > span.revision || (revision === span.revision && sub !== span.sub)) {
       spans[at] = { ...span, revision, sub: null };
@@ -82,8 +84,8 @@ export class CompactedDeletes {
   }
 
   /** The spans that may contain a key from `key` up to `end` (null: all). */
-  within(key: Uint8Array, end: Uint8Array | null): readonly DeletedSpan[] {
-    const start = keyText(key.subarray(0, SPAN_KEY_BYTES));
+  spansOverlapping(key: Uint8Array, end: Uint8Array | null): readonly DeletedSpan[] {
+    const start = keyText(key.subarray(0, SPAN_KEY_MAX_BYTES));
     const endText = end === null ? null : keyText(end);
     return this.#spans.slice(
       countWhile(this.#spans, ({ last }) => last < start),
@@ -98,35 +100,41 @@ export class CompactedDeletes {
  */
 interface Gap {
   /** The index of the span after the gap. */
-  readonly next: number;
+  readonly nextSpanIndex: number;
   /** The length of the prefix that the keys on its two sides share. */
-  readonly shared: number;
+  readonly sharedPrefixLength: number;
 }
 
 /**
- * Chooses `count` of these consecutive gaps to keep, and removes them from `gapsToMerge`. It views
- * the keys as a prefix tree of bytes, so it needs no particular separator. It first keeps the gaps
- * between subtrees, such as between `a/…` and `b/…`. The rest of `count` is divided equally among
- * the subtrees, and a small subtree keeps all of its gaps. Many deletes under `a/` thus do not make
- * the summary less precise for `b/`.
+ * Chooses `keepCount` of these consecutive gaps to keep, and removes them from `gapsToMerge`. It
+ * views the keys as a prefix tree of bytes, so it needs no particular separator. It first keeps the
+ * gaps between subtrees, such as between `a/…` and `b/…`. The rest of `keepCount` is divided
+ * equally among the subtrees, and a small subtree keeps all of its gaps. Many deletes under `a/`
+ * thus do not make the summary less precise for `b/`.
  */
-function chooseGapsToKeep(gaps: readonly Gap[], count: number, gapsToMerge: Set<number>): void {
-  if (count === 0) return;
-  const depth = gaps.reduce((least, { shared }) => Math.min(least, shared), Infinity);
+function chooseGapsToKeep(gaps: readonly Gap[], keepCount: number, gapsToMerge: Set<number>): void {
+  if (keepCount === 0) return;
+  const depth = gaps.reduce(
+    (least, { sharedPrefixLength }) => Math.min(least, sharedPrefixLength),
+    Infinity,
+  );
   const subtrees: Gap[][] = [[]];
-  let remaining = count;
+  let remaining = keepCount;
   for (const gap of gaps) {
-    if (gap.shared > depth && count < gaps.length) subtrees.at(-1)?.push(gap);
+    if (gap.sharedPrefixLength > depth && keepCount < gaps.length) subtrees.at(-1)?.push(gap);
     else if (remaining > 0) {
-      gapsToMerge.delete(gap.next);
+      gapsToMerge.delete(gap.nextSpanIndex);
       remaining -= 1;
       subtrees.push([]);
     }
   }
   for (const [at, subtree] of subtrees.toSorted((a, b) => a.length - b.length).entries()) {
-    const share = Math.min(subtree.length, Math.floor(remaining / (subtrees.length - at)));
-    chooseGapsToKeep(subtree, share, gapsToMerge);
-    remaining -= share;
+    const subtreeKeepCount = Math.min(
+      subtree.length,
+      Math.floor(remaining / (subtrees.length - at)),
+    );
+    chooseGapsToKeep(subtree, subtreeKeepCount, gapsToMerge);
+    remaining -= subtreeKeepCount;
   }
 }
 
@@ -141,9 +149,9 @@ function mergeSpans(spans: readonly DeletedSpan[]): DeletedSpan[] {
     ) {
       sharedPrefixLength += 1;
     }
-    return { next: at + 1, shared: sharedPrefixLength };
+    return { nextSpanIndex: at + 1, sharedPrefixLength: sharedPrefixLength };
   });
-  const gapsToMerge = new Set(gaps.map(({ next }) => next));
+  const gapsToMerge = new Set(gaps.map(({ nextSpanIndex }) => nextSpanIndex));
   chooseGapsToKeep(gaps, SPANS_MAX / 2, gapsToMerge);
   const result: DeletedSpan[] = [];
   for (const [at, span] of spans.entries()) {

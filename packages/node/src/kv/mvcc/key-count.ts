@@ -2,7 +2,7 @@ import type { KeyRange } from "@quorate/wire";
 import { endOf } from "./key-range.ts";
 import { tallyLeaf } from "./leaf-tally.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import { NO_SLOT } from "./version-table.ts";
 
 /** The number of keys in the first part of a range. */
 export interface CountedPart {
@@ -38,9 +38,9 @@ export function countPart(
       examined += slots.length;
     }
     const tally = leaf?.tally ?? null;
-    const canUseCachedCount = tally !== null && tally.since <= revision;
+    const canUseCachedCount = tally !== null && tally.validFromRevision <= revision;
     store.work += 1;
-    count += canUseCachedCount ? tally.existing : countAt(store, slots, point);
+    count += canUseCachedCount ? tally.liveKeys : countAt(store, slots, point);
     examined += canUseCachedCount ? 1 : slots.length;
     return true;
   });
@@ -49,6 +49,6 @@ export function countPart(
 
 function countAt(store: VersionStore, slots: Uint32Array, point: RevisionPoint): number {
   let count = 0;
-  for (const slot of slots) if (store.versionAt(slot, point) !== NONE) count += 1;
+  for (const slot of slots) if (store.versionAt(slot, point) !== NO_SLOT) count += 1;
   return count;
 }

@@ -1,6 +1,6 @@
 import { assert } from "../../raft/index.ts";
 
-const SHARDS = 256;
+const SHARD_COUNT = 256;
 /**
  * The initial size of a shard. It is small because every restart and snapshot installation creates
  * an empty store, which should be cheap.
@@ -12,7 +12,7 @@ const SHARD_BUCKETS_MIN = 4;
  */
 const BATCH_MAX = 64;
 /** A shard doubles above this load factor. */
-const LOAD_MAX = 0.7;
+const LOAD_FACTOR_MAX = 0.7;
 
 interface Shard {
   /** Two words per bucket: the slot number plus one (0 if empty), and the hash. */
@@ -29,26 +29,28 @@ interface Shard {
  * keeps rehashing pauses short.
  */
 export class KeyIndex {
-  readonly #hasKey: (slot: number, key: Uint8Array) => boolean;
-  readonly #shards: Shard[] = Array.from({ length: SHARDS }, () => newShard(SHARD_BUCKETS_MIN));
+  readonly #slotHasKey: (slot: number, key: Uint8Array) => boolean;
+  readonly #shards: Shard[] = Array.from({ length: SHARD_COUNT }, () =>
+    newShard(SHARD_BUCKETS_MIN),
+  );
 
   /** Each shard's batch of slots and hashes, or null if there are no batches. */
   #batches: Int32Array | null = null;
-  readonly #batchCounts = new Uint8Array(SHARDS);
+  readonly #batchCounts = new Uint8Array(SHARD_COUNT);
 
-  /** @param hasKey Returns whether the record in a slot has the given key. */
-  constructor(hasKey: (slot: number, key: Uint8Array) => boolean) {
-    this.#hasKey = hasKey;
+  /** @param slotHasKey Returns whether the record in a slot has the given key. */
+  constructor(slotHasKey: (slot: number, key: Uint8Array) => boolean) {
+    this.#slotHasKey = slotHasKey;
   }
 
   get reservedBytes(): number {
     return this.#shards.reduce((sum, { table }) => sum + table.byteLength, 0);
   }
 
-  /** Presizes an empty index for `keys` keys, because growing costs as much as inserting. */
-  reserve(keys: number): void {
+  /** Presizes an empty index for `keyCount` keys, because growing costs as much as inserting. */
+  reserve(keyCount: number): void {
     let buckets = SHARD_BUCKETS_MIN;
-    while (buckets * LOAD_MAX < keys / SHARDS) buckets *= 2;
+    while (buckets * LOAD_FACTOR_MAX < keyCount / SHARD_COUNT) buckets *= 2;
     for (const shard of this.#shards) Object.assign(shard, newShard(buckets));
   }
 
@@ -58,7 +60,7 @@ export class KeyIndex {
     for (let at = (hash >>> 8) & mask; ; at = (at + 1) & mask) {
       const slot = (table[at * 2] ?? 0) - 1;
       if (slot < 0) return -1;
-      if (table[at * 2 + 1] === (hash | 0) && this.#hasKey(slot, key)) return slot;
+      if (table[at * 2 + 1] === (hash | 0) && this.#slotHasKey(slot, key)) return slot;
     }
   }
 
@@ -70,12 +72,12 @@ export class KeyIndex {
   }
 
   /**
-   * Like {@link add}, but batched, for bulk loading. The key may not be found until {@link settle}
-   * is called.
+   * Like {@link add}, but batched, for bulk loading. The key may not be found until
+   * {@link flushBatches} is called.
    */
-  addSoon(slot: number, hash: number): void {
-    const batches = (this.#batches ??= new Int32Array(SHARDS * BATCH_MAX * 2));
-    const shard = hash & (SHARDS - 1);
+  addBatched(slot: number, hash: number): void {
+    const batches = (this.#batches ??= new Int32Array(SHARD_COUNT * BATCH_MAX * 2));
+    const shard = hash & (SHARD_COUNT - 1);
     const count = this.#batchCounts[shard] ?? 0;
     const at = (shard * BATCH_MAX + count) * 2;
     batches[at] = slot;
@@ -85,27 +87,27 @@ export class KeyIndex {
   }
 
   /** Inserts all batched keys. */
-  settle(): void {
+  flushBatches(): void {
     const batches = this.#batches;
     if (batches === null) return;
-    for (let shard = 0; shard < SHARDS; shard++) this.#flushShard(shard, batches);
+    for (let shard = 0; shard < SHARD_COUNT; shard++) this.#flushShard(shard, batches);
     this.#batches = null;
   }
 
   #flushShard(shard: number, batches: Int32Array): void {
-    const first = shard * BATCH_MAX * 2;
-    const end = first + (this.#batchCounts[shard] ?? 0) * 2;
+    const batchStart = shard * BATCH_MAX * 2;
+    const batchEnd = batchStart + (this.#batchCounts[shard] ?? 0) * 2;
     const targetShard = this.#shardOf(shard);
-    ensureCapacity(targetShard, (end - first) / 2);
+    ensureCapacity(targetShard, (batchEnd - batchStart) / 2);
     const { table, mask } = targetShard;
-    for (let from = first; from < end; from += 2) {
+    for (let from = batchStart; from < batchEnd; from += 2) {
       const hash = batches[from + 1] ?? 0;
       let at = (hash >>> 8) & mask;
       while (table[at * 2] !== 0) at = (at + 1) & mask;
       table[at * 2] = (batches[from] ?? 0) + 1;
       table[at * 2 + 1] = hash;
     }
-    targetShard.count += (end - first) / 2;
+    targetShard.count += (batchEnd - batchStart) / 2;
     this.#batchCounts[shard] = 0;
   }
 
@@ -121,8 +123,8 @@ export class KeyIndex {
     shard.count -= 1;
     // Shift displaced entries back into the hole, because a lookup stops at the first empty bucket.
     for (let at = (hole + 1) & mask; table[at * 2] !== 0; at = (at + 1) & mask) {
-      const home = ((table[at * 2 + 1] ?? 0) >>> 8) & mask;
-      if (((at - home) & mask) < ((at - hole) & mask)) continue;
+      const homeBucket = ((table[at * 2 + 1] ?? 0) >>> 8) & mask;
+      if (((at - homeBucket) & mask) < ((at - hole) & mask)) continue;
       table.copyWithin(hole * 2, at * 2, at * 2 + 2);
       hole = at;
     }
@@ -130,7 +132,7 @@ export class KeyIndex {
   }
 
   #shardOf(hash: number): Shard {
-    const shard = this.#shards[hash & (SHARDS - 1)];
+    const shard = this.#shards[hash & (SHARD_COUNT - 1)];
     assert(shard !== undefined, "the hash is not an integer");
     return shard;
   }
@@ -140,24 +142,24 @@ function newShard(buckets: number): Shard {
   return { table: new Int32Array(buckets * 2), mask: buckets - 1, count: 0 };
 }
 
-function ensureCapacity(shard: Shard, keys: number): void {
-  while (shard.count + keys > (shard.mask + 1) * LOAD_MAX) grow(shard);
+function ensureCapacity(shard: Shard, keyCount: number): void {
+  while (shard.count + keyCount > (shard.mask + 1) * LOAD_FACTOR_MAX) grow(shard);
 }
 
 function grow(shard: Shard): void {
   const grown = newShard((shard.mask + 1) * 2);
   for (let at = 0; at < shard.table.length; at += 2) {
-    const entry = shard.table[at] ?? 0;
-    if (entry !== 0) insert(grown, entry, shard.table[at + 1] ?? 0);
+    const slotPlusOne = shard.table[at] ?? 0;
+    if (slotPlusOne !== 0) insert(grown, slotPlusOne, shard.table[at + 1] ?? 0);
   }
   Object.assign(shard, grown);
 }
 
-function insert(shard: Shard, entry: number, hash: number): void {
+function insert(shard: Shard, slotPlusOne: number, hash: number): void {
   const { table, mask } = shard;
   let at = (hash >>> 8) & mask;
   while (table[at * 2] !== 0) at = (at + 1) & mask;
-  table[at * 2] = entry;
+  table[at * 2] = slotPlusOne;
   table[at * 2 + 1] = hash | 0;
   shard.count += 1;
 }

@@ -2,7 +2,7 @@ import { assert } from "../../raft/index.ts";
 import { compareBytes } from "../primitives/compare-bytes.ts";
 
 /** A leaf is split when it reaches this size. */
-export const LEAF_MAX = 512;
+export const LEAF_MAX_KEYS = 512;
 
 /**
  * {@link KeyOrder.extentOf} examines at most this many leaves, and assumes that the others are
@@ -11,24 +11,24 @@ export const LEAF_MAX = 512;
 const MEASURED_LEAVES_MAX = 256;
 
 /** Upper bounds on the size of a range. */
-export interface Extent {
+export interface RangeSizeBounds {
   readonly leaves: number;
   /** The number of slots. A slot is the numeric id of a stored key, which may be a deleted key. */
   readonly slots: number;
   /** The number of live (not deleted) keys. */
-  readonly existing: number;
+  readonly liveKeys: number;
 }
 
 /** A cached count of a leaf's live (not deleted) keys. */
-export interface Tally {
-  readonly existing: number;
+export interface LiveKeyTally {
+  readonly liveKeys: number;
   /** The last revision that created or deleted a key of the leaf. */
-  readonly since: number;
+  readonly validFromRevision: number;
   /**
    * The slots of the live keys, in key order, if fewer than half of the leaf's keys are live.
    * Otherwise null.
    */
-  readonly few: Uint32Array | null;
+  readonly sparseLiveSlots: Uint32Array | null;
 }
 
 /**
@@ -36,7 +36,7 @@ export interface Tally {
  * invalidates it.
  */
 export interface TallyHolder {
-  tally: Tally | null;
+  tally: LiveKeyTally | null;
 }
 
 interface Leaf extends TallyHolder {
@@ -79,60 +79,60 @@ export class KeyOrder {
   }
 
   get reservedBytes(): number {
-    return this.#leaves.length * LEAF_MAX * 4;
+    return this.#leaves.length * LEAF_MAX_KEYS * 4;
   }
 
   /** Adds the slot of a new key. */
   add(slot: number, key: Uint8Array): void {
-    if (this.#isAfterAll(key)) {
+    if (this.#isAfterLastKey(key)) {
       this.append(slot);
       return;
     }
-    const at = this.#leafOf(key);
-    const leaf = this.#leafAt(at);
+    const leafIndex = this.#leafIndexOf(key);
+    const leaf = this.#leafAt(leafIndex);
     const position = this.#positionIn(leaf, key);
     leaf.slots.copyWithin(position + 1, position, leaf.count);
     leaf.slots[position] = slot;
     leaf.count += 1;
     leaf.tally = null;
-    if (leaf.count === LEAF_MAX) this.#split(at, false);
+    if (leaf.count === LEAF_MAX_KEYS) this.#split(leafIndex, false);
   }
 
   /** Adds the slot of a key that is greater than all others. */
   append(slot: number): void {
-    const at = this.#leaves.length - 1;
-    const leaf = this.#leafAt(at);
+    const leafIndex = this.#leaves.length - 1;
+    const leaf = this.#leafAt(leafIndex);
     leaf.slots[leaf.count] = slot;
     leaf.count += 1;
     leaf.tally = null;
-    if (leaf.count === LEAF_MAX) this.#split(at, true);
+    if (leaf.count === LEAF_MAX_KEYS) this.#split(leafIndex, true);
   }
 
   /** Call when a key changes between live and deleted while its slot stays in the leaf. */
-  resetTally(key: Uint8Array): void {
-    this.#leafAt(this.#leafOf(key)).tally = null;
+  invalidateLeafCount(key: Uint8Array): void {
+    this.#leafAt(this.#leafIndexOf(key)).tally = null;
   }
 
   /** Removes the slot of a deleted key. The leaf's tally counts only live keys, so it stays valid. */
   remove(slot: number, key: Uint8Array): void {
-    const at = this.#leafOf(key);
-    const leaf = this.#leafAt(at);
+    const leafIndex = this.#leafIndexOf(key);
+    const leaf = this.#leafAt(leafIndex);
     const position = this.#positionIn(leaf, key);
     assert(leaf.slots[position] === slot, "a key is not at its sorted position");
     leaf.slots.copyWithin(position, position + 1, leaf.count);
     leaf.count -= 1;
     // The first leaf is never removed, because the smallest keys belong there.
-    if (leaf.count === 0 && at > 0) this.#leaves.splice(at, 1);
+    if (leaf.count === 0 && leafIndex > 0) this.#leaves.splice(leafIndex, 1);
   }
 
   /**
    * Visits the keys from `key` onwards in ascending order. The visitor must not add or remove keys.
    */
   visitFrom(key: Uint8Array, visit: KeyVisitor): void {
-    let at = this.#leafOf(key);
-    let position = this.#positionIn(this.#leafAt(at), key);
-    for (; at < this.#leaves.length; at++) {
-      const { slots, count } = this.#leafAt(at);
+    let leafIndex = this.#leafIndexOf(key);
+    let position = this.#positionIn(this.#leafAt(leafIndex), key);
+    for (; leafIndex < this.#leaves.length; leafIndex++) {
+      const { slots, count } = this.#leafAt(leafIndex);
       for (; position < count; position++) if (!visit(slots[position] ?? 0)) return;
       position = 0;
     }
@@ -143,18 +143,18 @@ export class KeyOrder {
    * remove keys.
    */
   visitBelow(key: Uint8Array | null, visit: KeyVisitor): void {
-    let at = key === null ? this.#leaves.length - 1 : this.#leafOf(key);
-    const last = this.#leafAt(at);
-    let position = key === null ? last.count : this.#positionIn(last, key);
+    let leafIndex = key === null ? this.#leaves.length - 1 : this.#leafIndexOf(key);
+    const startLeaf = this.#leafAt(leafIndex);
+    let position = key === null ? startLeaf.count : this.#positionIn(startLeaf, key);
     for (;;) {
-      const { slots } = this.#leafAt(at);
+      const { slots } = this.#leafAt(leafIndex);
       while (position > 0) {
         position -= 1;
         if (!visit(slots[position] ?? 0)) return;
       }
-      if (at === 0) return;
-      at -= 1;
-      position = this.#leafAt(at).count;
+      if (leafIndex === 0) return;
+      leafIndex -= 1;
+      position = this.#leafAt(leafIndex).count;
     }
   }
 
@@ -163,44 +163,46 @@ export class KeyOrder {
    * with one run at a time: the slots of one leaf that are in the range. No run is empty.
    */
   visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
-    const first = this.#leafOf(key);
-    const last = end === null ? this.#leaves.length - 1 : this.#leafOf(end);
-    for (let at = first; at <= last; at++) {
-      const leaf = this.#leafAt(at);
-      const from = at === first ? this.#positionIn(leaf, key) : 0;
-      const to = at === last && end !== null ? this.#positionIn(leaf, end) : leaf.count;
+    const firstLeafIndex = this.#leafIndexOf(key);
+    const lastLeafIndex = end === null ? this.#leaves.length - 1 : this.#leafIndexOf(end);
+    for (let leafIndex = firstLeafIndex; leafIndex <= lastLeafIndex; leafIndex++) {
+      const leaf = this.#leafAt(leafIndex);
+      const from = leafIndex === firstLeafIndex ? this.#positionIn(leaf, key) : 0;
+      const to =
+        leafIndex === lastLeafIndex && end !== null ? this.#positionIn(leaf, end) : leaf.count;
       const leafIfComplete = to - from === leaf.count ? leaf : null;
       if (from < to && !visit(leaf.slots.subarray(from, to), leafIfComplete)) return;
     }
   }
 
   /** Measures the range from `key` up to `end` (null: all) without visiting its keys. */
-  extentOf(key: Uint8Array, end: Uint8Array | null): Extent {
-    const first = this.#leafOf(key);
-    const last = end === null ? this.#leaves.length - 1 : this.#leafOf(end);
-    const leaves = Math.max(0, last - first + 1);
-    const measured = Math.min(leaves, MEASURED_LEAVES_MAX);
-    let slots = (leaves - measured) * LEAF_MAX;
+  extentOf(key: Uint8Array, end: Uint8Array | null): RangeSizeBounds {
+    const firstLeafIndex = this.#leafIndexOf(key);
+    const lastLeafIndex = end === null ? this.#leaves.length - 1 : this.#leafIndexOf(end);
+    const leaves = Math.max(0, lastLeafIndex - firstLeafIndex + 1);
+    const measuredLeaves = Math.min(leaves, MEASURED_LEAVES_MAX);
+    let slots = (leaves - measuredLeaves) * LEAF_MAX_KEYS;
     let liveKeys = slots;
-    for (let at = first; at < first + measured; at++) {
-      const leaf = this.#leafAt(at);
-      const from = at === first ? this.#positionIn(leaf, key) : 0;
-      const to = at === last && end !== null ? this.#positionIn(leaf, end) : leaf.count;
+    for (let leafIndex = firstLeafIndex; leafIndex < firstLeafIndex + measuredLeaves; leafIndex++) {
+      const leaf = this.#leafAt(leafIndex);
+      const from = leafIndex === firstLeafIndex ? this.#positionIn(leaf, key) : 0;
+      const to =
+        leafIndex === lastLeafIndex && end !== null ? this.#positionIn(leaf, end) : leaf.count;
       const count = Math.max(0, to - from);
       slots += count;
-      liveKeys += Math.min(count, leaf.tally?.existing ?? count);
+      liveKeys += Math.min(count, leaf.tally?.liveKeys ?? count);
     }
-    return { leaves, slots, existing: liveKeys };
+    return { leaves, slots, liveKeys: liveKeys };
   }
 
   /** Keys often arrive in ascending order, and can then be appended without a search. */
-  #isAfterAll(key: Uint8Array): boolean {
+  #isAfterLastKey(key: Uint8Array): boolean {
     const { slots, count } = this.#leafAt(this.#leaves.length - 1);
     return count > 0 && this.#keys.compare(slots[count - 1] ?? 0, key) < 0;
   }
 
   /** Index of the leaf where `key` belongs. */
-  #leafOf(key: Uint8Array): number {
+  #leafIndexOf(key: Uint8Array): number {
     let low = 0;
     let high = this.#leaves.length;
     while (high - low > 1) {
@@ -227,23 +229,23 @@ export class KeyOrder {
    * Splits a full leaf in half. If keys are arriving in ascending order, only the last key moves,
    * so that the old leaf stays almost full.
    */
-  #split(at: number, isInOrder: boolean): void {
-    const leaf = this.#leafAt(at);
-    const kept = isInOrder ? LEAF_MAX - 1 : LEAF_MAX / 2;
-    const next = newLeaf(this.#keys.keyOf(leaf.slots[kept] ?? 0).slice());
-    next.slots.set(leaf.slots.subarray(kept));
-    next.count = LEAF_MAX - kept;
-    leaf.count = kept;
-    this.#leaves.splice(at + 1, 0, next);
+  #split(leafIndex: number, isAppending: boolean): void {
+    const leaf = this.#leafAt(leafIndex);
+    const keptCount = isAppending ? LEAF_MAX_KEYS - 1 : LEAF_MAX_KEYS / 2;
+    const next = newLeaf(this.#keys.keyOf(leaf.slots[keptCount] ?? 0).slice());
+    next.slots.set(leaf.slots.subarray(keptCount));
+    next.count = LEAF_MAX_KEYS - keptCount;
+    leaf.count = keptCount;
+    this.#leaves.splice(leafIndex + 1, 0, next);
   }
 
-  #leafAt(at: number): Leaf {
-    const leaf = this.#leaves[at];
+  #leafAt(leafIndex: number): Leaf {
+    const leaf = this.#leaves[leafIndex];
     assert(leaf !== undefined, "there is no such leaf");
     return leaf;
   }
 }
 
 function newLeaf(lowerBound: Uint8Array): Leaf {
-  return { lowerBound, slots: new Uint32Array(LEAF_MAX), count: 0, tally: null };
+  return { lowerBound, slots: new Uint32Array(LEAF_MAX_KEYS), count: 0, tally: null };
 }

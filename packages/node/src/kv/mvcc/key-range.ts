@@ -3,10 +3,10 @@ import { KEY_MAX_BYTES } from "@quorate/wire";
 import { compareBytes } from "../primitives/compare-bytes.ts";
 import { tallyLeaf } from "./leaf-tally.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import { NO_SLOT } from "./version-table.ts";
 
 /** The CPU cost, in work units (ports/work.ts), of entering a leaf of the sorted key index. */
-export const LEAF_WORK = 3;
+export const WORK_PER_LEAF = 3;
 
 /**
  * Called for each visited version of a key, with the number that identifies that version in the
@@ -49,7 +49,7 @@ export function visitRange(
   moment: RevisionPoint,
   visit: VersionVisitor,
 ): void {
-  visitUntil(store, { range, moment, endWork: Infinity }, visit);
+  visitRangeUntilWorkLimit(store, { range, moment, endWork: Infinity }, visit);
 }
 
 /**
@@ -61,37 +61,43 @@ export function visitRange(
  * therefore caches the leaf's live keys in `leaf.tally.few`. Later scans visit only those, if they
  * read at revision `tally.since` or later.
  */
-export function visitUntil(
+export function visitRangeUntilWorkLimit(
   store: VersionStore,
   { range, moment, endWork }: { range: KeyRange; moment: RevisionPoint; endWork: number },
   visit: VersionVisitor,
 ): KeyRange | null {
   if (isOneKey(range)) {
     const version = store.findAt(range.key, moment);
-    if (version !== NONE) visit(version);
+    if (version !== NO_SLOT) visit(version);
     return null;
   }
   const lastFullRevision = moment.sub === Infinity ? moment.revision : moment.revision - 1;
-  let rest: KeyRange | null = null;
+  let remainingRange: KeyRange | null = null;
   store.visitRuns(range.key, endOf(range), (slots, leaf) => {
     const tally = leaf?.tally ?? null;
-    const cachedLiveSlots = tally !== null && tally.since <= lastFullRevision ? tally.few : null;
+    const cachedLiveSlots =
+      tally !== null && tally.validFromRevision <= lastFullRevision ? tally.sparseLiveSlots : null;
     const candidates = cachedLiveSlots ?? slots;
-    let absentKeys = 0;
-    store.work += LEAF_WORK;
+    let absentKeyCount = 0;
+    store.work += WORK_PER_LEAF;
     for (let at = 0; at < candidates.length; at++) {
       const slot = candidates[at] ?? 0;
       const version = store.versionAt(slot, moment);
-      if (version === NONE) absentKeys += 1;
+      if (version === NO_SLOT) absentKeyCount += 1;
       else if (!visit(version)) return false;
       if (store.work < endWork) continue;
-      rest = { key: keyAfter(store.keyOf(store.newestOf(slot))), rangeEnd: range.rangeEnd };
+      remainingRange = {
+        key: keyAfter(store.keyOf(store.newestOf(slot))),
+        rangeEnd: range.rangeEnd,
+      };
       return false;
     }
-    if (leaf?.tally === null && 2 * absentKeys > slots.length) leaf.tally = tallyLeaf(store, slots);
+    if (leaf?.tally === null && 2 * absentKeyCount > slots.length) {
+      leaf.tally = tallyLeaf(store, slots);
+    }
     return true;
   });
-  return rest;
+  return remainingRange;
 }
 
 export function isInRange(range: KeyRange, key: Uint8Array): boolean {

@@ -18,7 +18,7 @@ export class KeyTable {
   }
 
   /** Allocates a slot. Its newest version is not set yet. */
-  take(): number {
+  allocateSlot(): number {
     const freed = this.#free.pop();
     if (freed !== undefined) return freed;
     const slot = this.#slotCount;

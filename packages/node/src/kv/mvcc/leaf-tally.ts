@@ -1,11 +1,11 @@
-import type { Tally } from "./key-order.ts";
+import type { LiveKeyTally } from "./key-order.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /**
  * Counts the live (not deleted) keys in one leaf of the sorted key index. `slots` must hold the
  * numeric ids of all the leaf's keys.
  */
-export function tallyLeaf(store: VersionStore, slots: Uint32Array): Tally {
+export function tallyLeaf(store: VersionStore, slots: Uint32Array): LiveKeyTally {
   const liveSlots: number[] = [];
   let lastCreateOrDelete = 0;
   for (const slot of slots) {
@@ -16,5 +16,9 @@ export function tallyLeaf(store: VersionStore, slots: Uint32Array): Tally {
   store.work += slots.length;
   const liveSlotsIfSparse =
     2 * liveSlots.length < slots.length ? Uint32Array.from(liveSlots) : null;
-  return { existing: liveSlots.length, since: lastCreateOrDelete, few: liveSlotsIfSparse };
+  return {
+    liveKeys: liveSlots.length,
+    validFromRevision: lastCreateOrDelete,
+    sparseLiveSlots: liveSlotsIfSparse,
+  };
 }

@@ -1,6 +1,6 @@
 import type { KeyRange } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import { type VersionVisitor, visitUntil } from "./key-range.ts";
+import { type VersionVisitor, visitRangeUntilWorkLimit } from "./key-range.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 
 /**
@@ -17,7 +17,7 @@ export class Pacer {
     this.#store = store;
   }
 
-  get isDue(): boolean {
+  get shouldYield(): boolean {
     return this.#store.work >= this.#yieldAtWork;
   }
 
@@ -33,7 +33,11 @@ export class Pacer {
   /** Visits the version that each key in a range had at `moment`, in key order. */
   *visit(range: KeyRange, moment: RevisionPoint, visitor: VersionVisitor): Steps<void> {
     for (let rest: KeyRange | null = range; ; yield) {
-      rest = visitUntil(this.#store, { range: rest, moment, endWork: this.#yieldAtWork }, visitor);
+      rest = visitRangeUntilWorkLimit(
+        this.#store,
+        { range: rest, moment, endWork: this.#yieldAtWork },
+        visitor,
+      );
       if (rest === null) return;
     }
   }

@@ -12,20 +12,20 @@ import { type CountedPart, countPart } from "./key-count.ts";
 import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
 import type { Pacer } from "./pace.ts";
 import type { RangeSource, SizedSource } from "./sort-versions.ts";
-import { firstSorted, firstSortedInSteps } from "./sort-versions.ts";
+import { sortAndLimit, sortAndLimitInSteps } from "./sort-versions.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import { NO_SLOT } from "./version-table.ts";
 
 /** A range is read in parts, one per event loop iteration. These limit the size of a part. */
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
 /** A result with more records than this is too large for any reply, so it is not sorted. */
-const SORTED_MAX = 2 * LIMITS.returnedRecords.value;
+const SORTED_RECORDS_MAX = 2 * LIMITS.returnedRecords.value;
 /** The CPU cost of sorting, per record, in work units (ports/work.ts). */
-export const SORT_WORK = 8;
+export const SORT_WORK_PER_RECORD = 8;
 
 /** The records selected from a whole range. */
-export interface Selected {
+export interface SelectedRecords {
   /**
    * The selected records. Throughout this file, a `version` is the store's numeric id for one
    * version of a key, not etcd's per-key counter.
@@ -58,8 +58,8 @@ export function* selectAll(
   store: SizedSource,
   selection: RangeSelection,
   visitKeys: (visitor: VersionVisitor) => Steps<void>,
-  pacer: Pick<Pacer, "isDue">,
-): Steps<Selected> {
+  pacer: Pick<Pacer, "shouldYield">,
+): Steps<SelectedRecords> {
   const { limit, sortOrder, sortTarget, countOnly } = selection;
   const filtered = hasFilter(selection);
   const limitsBeforeSort = limit > 0 && sortOrder === "none" && !filtered;
@@ -68,14 +68,15 @@ export function* selectAll(
   yield* visitKeys((version) => {
     count += 1;
     const isWanted = !countOnly && (!limitsBeforeSort || versions.length <= limit);
-    if (isWanted && isSelected(store, selection, version)) versions.push(version);
+    if (isWanted && passesFilters(store, selection, version)) versions.push(version);
     return true;
   });
   const more = limit > 0 && versions.length > limit;
   const resultCount = more ? limit : versions.length;
-  const needsSort = resultCount <= SORTED_MAX && (sortOrder === "descend" || sortTarget !== "key");
+  const needsSort =
+    resultCount <= SORTED_RECORDS_MAX && (sortOrder === "descend" || sortTarget !== "key");
   if (needsSort) {
-    return { versions: yield* firstSortedInSteps(store, selection, versions, pacer), count, more };
+    return { versions: yield* sortAndLimitInSteps(store, selection, versions, pacer), count, more };
   }
   versions.length = resultCount;
   return { versions, count, more };
@@ -95,23 +96,23 @@ export function selectPart(
   if (selection.countOnly && !isOneKey(selection)) {
     return { kvs: [], ...countPart(store, selection, revision, PART_KEYS_MAX) };
   }
-  const moment = { revision, sub: Infinity };
+  const revisionPoint = { revision, sub: Infinity };
   const isByKey = sortTarget === "key" || sortOrder === "none";
   const part = new PartCollector(store, selection, isByKey ? limit : 0);
   const isDescending = isByKey && sortOrder === "descend";
   const rest = isDescending
-    ? visitDescending(store, selection, moment, part)
-    : visitAscending(store, selection, moment, part);
-  const found = isByKey ? part.versions : firstSorted(store, selection, part.versions);
-  store.work += SORT_WORK * part.versions.length;
+    ? visitDescending(store, selection, revisionPoint, part)
+    : visitAscending(store, selection, revisionPoint, part);
+  const selectedVersions = isByKey ? part.versions : sortAndLimit(store, selection, part.versions);
+  store.work += SORT_WORK_PER_RECORD * part.versions.length;
   const countBeyondLimit =
     rest !== null && part.isAtLimit && selection.countsRest === true
       ? countPart(store, rest, revision, PART_KEYS_MAX - part.scannedKeys)
       : { count: 0, rest };
   const totals = { count: part.count + countBeyondLimit.count, rest: countBeyondLimit.rest };
   return selection.wantsPacked === true
-    ? { kvs: [], packed: packRecords(store, found, keysOnly), ...totals }
-    : { kvs: found.map((version) => store.recordOf(version, !keysOnly)), ...totals };
+    ? { kvs: [], packed: packRecords(store, selectedVersions, keysOnly), ...totals }
+    : { kvs: selectedVersions.map((version) => store.recordOf(version, !keysOnly)), ...totals };
 }
 
 /** Collects the records of one part, and tracks whether the part is full. */
@@ -138,13 +139,13 @@ class PartCollector {
     return this.isAtLimit || this.scannedKeys >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
   }
 
-  /** Adds a scanned key's version, which is {@link NONE} if the key did not exist. */
+  /** Adds a scanned key's version, which is {@link NO_SLOT} if the key did not exist. */
   add(version: number): void {
     this.scannedKeys += 1;
-    if (version === NONE) return;
+    if (version === NO_SLOT) return;
     this.count += 1;
     const { countOnly, keysOnly, sortTarget } = this.#selection;
-    if (countOnly || !isSelected(this.#store, this.#selection, version)) return;
+    if (countOnly || !passesFilters(this.#store, this.#selection, version)) return;
     this.versions.push(version);
     const isKeyOnly = keysOnly && sortTarget !== "value";
     this.#bytes += isKeyOnly ? this.#store.keyOf(version).length : this.#store.bytesOf(version);
@@ -155,22 +156,22 @@ class PartCollector {
 export function visitAscending(
   store: VersionStore,
   range: KeyRange,
-  moment: RevisionPoint,
+  revisionPoint: RevisionPoint,
   part: Pick<PartCollector, "isFull" | "add">,
 ): KeyRange | null {
   if (isOneKey(range)) {
-    part.add(store.findAt(range.key, moment));
+    part.add(store.findAt(range.key, revisionPoint));
     return null;
   }
   const end = endOf(range);
   let rest: KeyRange | null = null;
   store.visitFrom(range.key, (slot) => {
-    if (end !== null && !store.isBelow(slot, end)) return false;
+    if (end !== null && !store.isKeyBefore(slot, end)) return false;
     if (part.isFull) {
       rest = { key: store.keyOf(store.newestOf(slot)).slice(), rangeEnd: range.rangeEnd };
       return false;
     }
-    part.add(store.versionAt(slot, moment));
+    part.add(store.versionAt(slot, revisionPoint));
     return true;
   });
   return rest;
@@ -179,18 +180,18 @@ export function visitAscending(
 export function visitDescending(
   store: VersionStore,
   range: KeyRange,
-  moment: RevisionPoint,
+  revisionPoint: RevisionPoint,
   part: Pick<PartCollector, "isFull" | "add">,
 ): KeyRange | null {
-  if (isOneKey(range)) return visitAscending(store, range, moment, part);
+  if (isOneKey(range)) return visitAscending(store, range, revisionPoint, part);
   let rest: KeyRange | null = null;
   store.visitBelow(endOf(range), (slot) => {
-    if (store.isBelow(slot, range.key)) return false;
+    if (store.isKeyBefore(slot, range.key)) return false;
     if (part.isFull) {
       rest = { key: range.key, rangeEnd: keyAfter(store.keyOf(store.newestOf(slot))) };
       return false;
     }
-    part.add(store.versionAt(slot, moment));
+    part.add(store.versionAt(slot, revisionPoint));
     return true;
   });
   return rest;
@@ -201,7 +202,7 @@ export function hasFilter(selection: RangeSelection): boolean {
   return minModRevision + maxModRevision + minCreateRevision + maxCreateRevision > 0;
 }
 
-export function isSelected(
+export function passesFilters(
   store: RangeSource,
   selection: RangeSelection,
   version: number,

@@ -6,22 +6,22 @@ import { isOneKey } from "./key-range.ts";
 import {
   comparisonBy,
   hasFilter,
-  isSelected,
+  passesFilters,
   visitDescending,
   visitAscending,
 } from "./range-reader.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import { NO_SLOT } from "./version-table.ts";
 
 /**
  * How many keys are scanned or compared before yielding to the event loop. Such a step takes one or
  * two milliseconds.
  */
-const STEP_WORK = 4096;
+const WORK_PER_STEP = 4096;
 /** The work budget for counting one part of a range. Work is measured in scanned keys. */
-const COUNT_WORK = 512;
+const WORK_PER_COUNTED_PART = 512;
 /** The cost of finding a position in the key index, in scanned keys. */
-const SEEK_WORK = 16;
+const WORK_PER_SEEK = 16;
 /** Comparing this many bytes takes as long as scanning a key. */
 const BYTES_PER_WORK_UNIT = 2048;
 
@@ -30,17 +30,17 @@ const NO_VERSIONS = new Uint32Array(0);
 /** Counts work in units of one scanned key, and signals when it is time to yield. */
 export class WorkCounter {
   total = 0;
-  #stepEnd = STEP_WORK;
+  #yieldAtTotal = WORK_PER_STEP;
 
   get isStepOver(): boolean {
-    return this.total >= this.#stepEnd;
+    return this.total >= this.#yieldAtTotal;
   }
 
   /** Returns true if the caller must yield. */
   add(work: number): boolean {
     this.total += work;
     if (!this.isStepOver) return false;
-    this.#stepEnd = this.total + STEP_WORK;
+    this.#yieldAtTotal = this.total + WORK_PER_STEP;
     return true;
   }
 }
@@ -55,16 +55,16 @@ export function* scanCompare(
   revision: number,
   workCounter: WorkCounter,
 ): Steps<boolean> {
-  const moment = { revision, sub: Infinity };
-  const keyWork =
+  const endOfRevision = { revision, sub: Infinity };
+  const workPerKey =
     1 + (compare.target === "value" ? compare.operand.length / BYTES_PER_WORK_UNIT : 0);
   const visitor = {
     isFull: false,
     isEmpty: true,
     isSatisfied: true,
     add(version: number): void {
-      workCounter.total += keyWork;
-      if (version !== NONE) {
+      workCounter.total += workPerKey;
+      if (version !== NO_SLOT) {
         this.isEmpty = false;
         this.isSatisfied = satisfies(compare, store, version);
       }
@@ -73,10 +73,10 @@ export function* scanCompare(
   };
   for (let rest: KeyRange | null = compare; rest !== null && visitor.isSatisfied;) {
     visitor.isFull = false;
-    rest = visitAscending(store, rest, moment, visitor);
-    if (workCounter.add(SEEK_WORK)) yield;
+    rest = visitAscending(store, rest, endOfRevision, visitor);
+    if (workCounter.add(WORK_PER_SEEK)) yield;
   }
-  return visitor.isEmpty ? satisfies(compare, store, NONE) : visitor.isSatisfied;
+  return visitor.isEmpty ? satisfies(compare, store, NO_SLOT) : visitor.isSatisfied;
 }
 
 /**
@@ -92,7 +92,7 @@ export class RangeScan {
   /** The selected versions, in the order of the reply. */
   versions: Uint32Array = NO_VERSIONS;
   readonly #store: VersionStore;
-  readonly #moment: RevisionPoint;
+  readonly #endOfRevision: RevisionPoint;
   readonly #workCounter: WorkCounter;
   /** How many records to collect: one more than the limit, to detect whether the limit left any out. */
   readonly #recordsMax: number;
@@ -105,45 +105,50 @@ export class RangeScan {
   ) {
     this.selection = selection;
     this.#store = store;
-    this.#moment = { revision, sub: Infinity };
+    this.#endOfRevision = { revision, sub: Infinity };
     this.#workCounter = workCounter;
     this.#recordsMax = selection.limit === 0 ? Infinity : selection.limit + 1;
   }
 
   /** The memory that {@link select} takes. Known after {@link countKeys}. */
   get neededBytes(): number {
-    const lists = this.selection.sortTarget === "key" ? 1 : 2;
-    return lists * this.#capacity * Uint32Array.BYTES_PER_ELEMENT;
+    const bufferCount = this.selection.sortTarget === "key" ? 1 : 2;
+    return bufferCount * this.#bufferLength * Uint32Array.BYTES_PER_ELEMENT;
   }
 
-  get #capacity(): number {
+  get #bufferLength(): number {
     const { countOnly, sortTarget, sortOrder } = this.selection;
     if (countOnly) return 0;
     // With no sort order and no filter, etcd applies the limit first, in key order, and sorts only
     // those records.
-    const takesFirstKeys =
+    const limitsBeforeSorting =
       sortTarget === "key" || (sortOrder === "none" && !hasFilter(this.selection));
-    return takesFirstKeys ? Math.min(this.count, this.#recordsMax) : this.count;
+    return limitsBeforeSorting ? Math.min(this.count, this.#recordsMax) : this.count;
   }
 
   *countKeys(): Steps {
     const { selection } = this;
     if (isOneKey(selection)) {
-      this.count = this.#store.findAt(selection.key, this.#moment) === NONE ? 0 : 1;
-      if (this.#workCounter.add(SEEK_WORK)) yield;
+      this.count = this.#store.findAt(selection.key, this.#endOfRevision) === NO_SLOT ? 0 : 1;
+      if (this.#workCounter.add(WORK_PER_SEEK)) yield;
       return;
     }
     for (let rest: KeyRange | null = selection; rest !== null;) {
-      const part = countPart(this.#store, rest, this.#moment.revision, COUNT_WORK);
+      const part = countPart(
+        this.#store,
+        rest,
+        this.#endOfRevision.revision,
+        WORK_PER_COUNTED_PART,
+      );
       this.count += part.count;
       rest = part.rest;
-      if (this.#workCounter.add(rest === null ? SEEK_WORK : COUNT_WORK)) yield;
+      if (this.#workCounter.add(rest === null ? WORK_PER_SEEK : WORK_PER_COUNTED_PART)) yield;
     }
   }
 
   *select(): Steps {
     const { limit, sortTarget } = this.selection;
-    if (this.#capacity === 0) return;
+    if (this.#bufferLength === 0) return;
     let found = yield* this.#collect();
     if (sortTarget !== "key") found = yield* this.#sort(found);
     this.more = limit > 0 && found.length > limit;
@@ -153,21 +158,28 @@ export class RangeScan {
   *#collect(): Steps<Uint32Array> {
     const { selection } = this;
     const [store, workCounter] = [this.#store, this.#workCounter];
-    const found = new Uint32Array(this.#capacity);
+    const found = new Uint32Array(this.#bufferLength);
     let length = 0;
     const visitor = {
       isFull: false,
       add(version: number): void {
         workCounter.total += 1;
-        if (version !== NONE && isSelected(store, selection, version)) found[length++] = version;
+        if (version !== NO_SLOT && passesFilters(store, selection, version)) {
+          found[length++] = version;
+        }
         this.isFull = length === found.length || workCounter.isStepOver;
       },
     };
     const isDescending = selection.sortTarget === "key" && selection.sortOrder === "descend";
     for (let rest: KeyRange | null = selection; rest !== null && length < found.length;) {
       visitor.isFull = false;
-      rest = (isDescending ? visitDescending : visitAscending)(store, rest, this.#moment, visitor);
-      if (workCounter.add(SEEK_WORK)) yield;
+      rest = (isDescending ? visitDescending : visitAscending)(
+        store,
+        rest,
+        this.#endOfRevision,
+        visitor,
+      );
+      if (workCounter.add(WORK_PER_SEEK)) yield;
     }
     return found.subarray(0, length);
   }
@@ -194,11 +206,12 @@ export class RangeScan {
         const end = start + Math.min(max, leftEnd - left + rightEnd - right);
         for (let at = start; at < end; at++) {
           const [a, b] = [from[left] ?? 0, from[right] ?? 0];
-          const isLeft = right === rightEnd || (left < leftEnd && direction * compare(a, b) <= 0);
-          to[at] = isLeft ? a : b;
-          if (isLeft) left += 1;
+          const takesLeft =
+            right === rightEnd || (left < leftEnd && direction * compare(a, b) <= 0);
+          to[at] = takesLeft ? a : b;
+          if (takesLeft) left += 1;
           else right += 1;
-          const bytes = sortTarget === "value" ? store.bytesOf(isLeft ? a : b) : 0;
+          const bytes = sortTarget === "value" ? store.bytesOf(takesLeft ? a : b) : 0;
           if (this.#workCounter.add(1 + bytes / BYTES_PER_WORK_UNIT)) yield;
         }
       }

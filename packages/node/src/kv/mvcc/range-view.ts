@@ -4,15 +4,15 @@ import type { StoreRefusal } from "../commands/kv-result.ts";
 import { selectPart, type SelectedPart } from "./range-reader.ts";
 import { WorkCounter, RangeScan, scanCompare } from "./range-scan.ts";
 import { checkRevision } from "./revision-check.ts";
-import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
+import { type PinningReader, VERSION_OVERHEAD_BYTES } from "./version-pins.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /**
  * The CPU cost of freeing one version of a key, where scanning one key costs 1. It is high because
  * freeing may relocate other versions.
  */
-const FREE_WORK = 8;
-const UNPIN_WORK = 1 / 8;
+const FREE_VERSION_COST = 8;
+const UNPIN_VERSION_COST = 1 / 8;
 /**
  * Old versions that are retained for a view may use this fraction of the free quota (the quota
  * minus the current keys and values).
@@ -44,7 +44,7 @@ export interface ViewListener {
  * `count`, `select` and `pin` in this order, but stop if {@link loss} is set. Always finish with
  * `close`. Pinning a version of a key keeps it in memory even if it is compacted.
  */
-export class RangeView implements PinHolder {
+export class RangeView implements PinningReader {
   /** The store's revision when the view was opened. */
   readonly revision: number;
   oldestRevision: number;
@@ -116,9 +116,9 @@ export class RangeView implements PinHolder {
    */
   add(selections: readonly RangeSelection[], earlier?: RangeView): StoreRefusal | null {
     const state = { revision: this.revision, versions: this.#store };
-    const heldFrom = earlier?.loss === null ? earlier.oldestRevision : Infinity;
+    const oldestRetainedRevision = earlier?.loss === null ? earlier.oldestRevision : Infinity;
     for (const { revision } of selections) {
-      if (revision >= heldFrom && revision <= this.revision) continue;
+      if (revision >= oldestRetainedRevision && revision <= this.revision) continue;
       const refusal = checkRevision(state, revision);
       if (refusal !== null) return refusal;
     }
@@ -161,7 +161,7 @@ export class RangeView implements PinHolder {
       for (const version of range.versions) {
         store.pins.pin(version);
         this.#pinnedCount += 1;
-        this.pinnedBytes += VERSION_BYTES + store.bytesOf(version);
+        this.pinnedBytes += VERSION_OVERHEAD_BYTES + store.bytesOf(version);
         sum += sizeOf(version, range.selection.keysOnly);
         if (this.effort.add(1)) yield;
       }
@@ -179,8 +179,8 @@ export class RangeView implements PinHolder {
     }
     const version = this.ranges[this.#nextRange]?.versions[this.#nextVersionIndex++] ?? 0;
     this.#pinnedCount -= 1;
-    this.pinnedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
-    this.effort.total += this.#store.pins.unpin(version) ? FREE_WORK : UNPIN_WORK;
+    this.pinnedBytes -= VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
+    this.effort.total += this.#store.pins.unpin(version) ? FREE_VERSION_COST : UNPIN_VERSION_COST;
   }
 
   /** Call when the client has read a part of the reply. */

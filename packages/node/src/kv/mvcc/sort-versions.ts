@@ -24,18 +24,22 @@ export type SizedSource = RangeSource & { bytesOf(version: number): number };
 type Order = Pick<RangeSelection, "sortTarget" | "sortOrder" | "limit">;
 
 /** Values of up to this total size are sorted without yielding to the event loop. */
-const RUN_MAX_BYTES: number = 1024 * 1024;
+const SORT_STEP_MAX_BYTES: number = 1024 * 1024;
 
 /** Up to this many keys are sorted in one step, however long they are. */
-const SORTED_KEYS_MAX = 1024;
+const DIRECT_SORT_KEYS_MAX = 1024;
 
-const FIELDS = { version: "version", create: "createRevision", mod: "modRevision" } as const;
+const FIELD_BY_SORT_TARGET = {
+  version: "version",
+  create: "createRevision",
+  mod: "modRevision",
+} as const;
 
 /**
  * Sorts `versions` as the selection asks, and returns the first `limit` of them, or all if `limit`
  * is 0. The input must be in key order.
  */
-export function firstSorted(
+export function sortAndLimit(
   store: RangeSource,
   { sortOrder, sortTarget, limit }: Order,
   versions: readonly number[],
@@ -47,55 +51,55 @@ export function firstSorted(
   }
   if (sortTarget === "value") {
     const valueOf = (version: number): Uint8Array => store.viewOf(version);
-    return smallest(versions, count, valueOf, (a, b) => direction * compareBytes(a, b));
+    return selectSmallest(versions, count, valueOf, (a, b) => direction * compareBytes(a, b));
   }
-  const field = FIELDS[sortTarget];
+  const field = FIELD_BY_SORT_TARGET[sortTarget];
   const numberOf = (version: number): number => store.fieldsOf(version)[field];
-  return smallest(versions, count, numberOf, (a, b) => direction * (a - b));
+  return selectSmallest(versions, count, numberOf, (a, b) => direction * (a - b));
 }
 
 /**
- * Like {@link firstSorted}, but it yields to the event loop. Comparing large values is slow, so a
+ * Like {@link sortAndLimit}, but it yields to the event loop. Comparing large values is slow, so a
  * sort by value is split into short runs, which are then merged.
  */
-export function* firstSortedInSteps(
+export function* sortAndLimitInSteps(
   store: SizedSource,
   selection: Order,
   versions: readonly number[],
-  pacer: Pick<Pacer, "isDue">,
+  pacer: Pick<Pacer, "shouldYield">,
 ): Steps<number[]> {
   const { sortTarget, sortOrder, limit } = selection;
-  if (pacer.isDue) yield;
-  if (sortTarget !== "value" || fitsInOneRun(store, versions)) {
-    return firstSorted(store, selection, versions);
+  if (pacer.shouldYield) yield;
+  if (sortTarget !== "value" || fitsInOneStep(store, versions)) {
+    return sortAndLimit(store, selection, versions);
   }
   const middle = versions.length >>> 1;
-  const left = yield* firstSortedInSteps(store, selection, versions.slice(0, middle), pacer);
-  const right = yield* firstSortedInSteps(store, selection, versions.slice(middle), pacer);
+  const left = yield* sortAndLimitInSteps(store, selection, versions.slice(0, middle), pacer);
+  const right = yield* sortAndLimitInSteps(store, selection, versions.slice(middle), pacer);
   const direction = sortOrder === "descend" ? -1 : 1;
   const count = Math.min(limit > 0 ? limit : Infinity, left.length + right.length);
   const merged: number[] = [];
-  for (let fromLeft = 0; merged.length < count;) {
-    const [a, b] = [left[fromLeft], right[merged.length - fromLeft]];
-    const isLeft =
+  for (let leftIndex = 0; merged.length < count;) {
+    const [a, b] = [left[leftIndex], right[merged.length - leftIndex]];
+    const takesLeft =
       b === undefined ||
       (a !== undefined && direction * compareBytes(store.viewOf(a), store.viewOf(b)) <= 0);
-    merged.push((isLeft ? a : b) as number);
-    if (isLeft) fromLeft += 1;
-    if (pacer.isDue) yield;
+    merged.push((takesLeft ? a : b) as number);
+    if (takesLeft) leftIndex += 1;
+    if (pacer.shouldYield) yield;
   }
   return merged;
 }
 
 /**
  * Sorts versions by key. It reuses the incremental sort by value, presenting each key as the value.
- * Each key counts as 512 bytes more than its size, so `RUN_MAX_BYTES` allows at most 2,048 versions
- * in one step.
+ * Each key counts as 512 bytes more than its size, so `SORT_STEP_MAX_BYTES` allows at most 2,048
+ * versions in one step.
  */
 export function sortedByKey(
   store: VersionStore,
   versions: readonly number[],
-  pacer: Pick<Pacer, "isDue">,
+  pacer: Pick<Pacer, "shouldYield">,
 ): Steps<number[]> {
   const keyOf = (version: number): Uint8Array => {
     store.work += 4 + (store.keyBytesOf(version) >>> 8);
@@ -108,7 +112,7 @@ export function sortedByKey(
     bytesOf: (version) => 512 + store.keyBytesOf(version),
   };
   const order = { sortTarget: "value", sortOrder: "ascend", limit: 0 } as const;
-  return firstSortedInSteps(keysAsValues, order, versions, pacer);
+  return sortAndLimitInSteps(keysAsValues, order, versions, pacer);
 }
 
 /**
@@ -122,7 +126,7 @@ export function keysInOrder(
   after: Uint8Array,
 ): Uint8Array[] {
   const keyOf = (slot: number): Uint8Array => store.keyOf(store.newestOf(slot));
-  if (slots.size <= SORTED_KEYS_MAX) {
+  if (slots.size <= DIRECT_SORT_KEYS_MAX) {
     const compare = (a: Uint8Array, b: Uint8Array): number => {
       store.work += 2 + (a.length >>> 9);
       return compareBytes(a, b);
@@ -132,35 +136,38 @@ export function keysInOrder(
       .sort(compare);
   }
   // Convert the set to a bitmap, because testing a bit is ten times faster than a lookup in a Set.
-  const bits = new Uint8Array(([...slots].reduce((a, b) => Math.max(a, b)) >>> 3) + 1);
-  for (const slot of slots) bits[slot >>> 3] = (bits[slot >>> 3] ?? 0) | (1 << (slot & 7));
+  const slotBitmap = new Uint8Array(([...slots].reduce((a, b) => Math.max(a, b)) >>> 3) + 1);
+  for (const slot of slots) {
+    slotBitmap[slot >>> 3] = (slotBitmap[slot >>> 3] ?? 0) | (1 << (slot & 7));
+  }
   const keys: Uint8Array[] = [];
-  store.visitRuns(Buffer.concat([after, Uint8Array.of(0)]), null, (run) => {
-    store.work += run.length >>> 4;
-    for (let at = 0; at < run.length; at++) {
-      const slot = run[at] ?? 0;
-      if (((bits[slot >>> 3] ?? 0) & (1 << (slot & 7))) !== 0) keys.push(keyOf(slot));
+  store.visitRuns(Buffer.concat([after, Uint8Array.of(0)]), null, (sortedSlots) => {
+    store.work += sortedSlots.length >>> 4;
+    for (let at = 0; at < sortedSlots.length; at++) {
+      const slot = sortedSlots[at] ?? 0;
+      if (((slotBitmap[slot >>> 3] ?? 0) & (1 << (slot & 7))) !== 0) keys.push(keyOf(slot));
     }
     return keys.length < slots.size;
   });
   return keys;
 }
 
-function fitsInOneRun(store: SizedSource, versions: readonly number[]): boolean {
+function fitsInOneStep(store: SizedSource, versions: readonly number[]): boolean {
   let bytes = 0;
-  const fits = (version: number): boolean => (bytes += store.bytesOf(version)) <= RUN_MAX_BYTES;
+  const fits = (version: number): boolean =>
+    (bytes += store.bytesOf(version)) <= SORT_STEP_MAX_BYTES;
   return versions.length <= 1 || versions.every(fits);
 }
 
 /** A stable partial sort. It never sorts more than twice `count` versions at a time. */
-function smallest<Rank>(
+function selectSmallest<Rank>(
   versions: readonly number[],
   count: number,
   rankOf: (version: number) => Rank,
   compare: (a: Rank, b: Rank) => number,
 ): number[] {
   const kept: { readonly version: number; readonly rank: Rank }[] = [];
-  const trim = (): void => {
+  const sortAndTruncate = (): void => {
     kept.sort((a, b) => compare(a.rank, b.rank));
     kept.length = count;
   };
@@ -169,9 +176,9 @@ function smallest<Rank>(
     const rank = rankOf(version);
     if (cutoffRank !== undefined && compare(rank, cutoffRank) >= 0) continue;
     if (kept.push({ version, rank }) < 2 * count) continue;
-    trim();
+    sortAndTruncate();
     cutoffRank = kept.at(-1)?.rank;
   }
-  trim();
+  sortAndTruncate();
   return kept.map(({ version }) => version);
 }

@@ -2,15 +2,15 @@ import type { Compare, CompareResult } from "@quorate/wire";
 import { leaseIdOf, leaseNumber } from "../primitives/lease-id.ts";
 import { compareBytes } from "../primitives/compare-bytes.ts";
 import type { VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import { NO_SLOT } from "./version-table.ts";
 
 /**
  * Whether a key satisfies a transaction's compare. `version` is the handle of the key's record in
- * `store`, not etcd's version counter. It is {@link NONE} if the key does not exist, and any
+ * `store`, not etcd's version counter. It is {@link NO_SLOT} if the key does not exist, and any
  * compare on the value then fails.
  */
 export function satisfies(compare: Compare, store: VersionStore, version: number): boolean {
-  const fields = version === NONE ? null : store.fieldsOf(version);
+  const fields = version === NO_SLOT ? null : store.fieldsOf(version);
   const { target, result, operand } = compare;
   switch (target) {
     case "version":
@@ -21,7 +21,7 @@ export function satisfies(compare: Compare, store: VersionStore, version: number
       return matchesOperator(result, (fields?.modRevision ?? 0) - operand);
     case "value":
       return (
-        version !== NONE && matchesOperator(result, compareBytes(store.viewOf(version), operand))
+        version !== NO_SLOT && matchesOperator(result, compareBytes(store.viewOf(version), operand))
       );
     case "lease": {
       const lease = fields === null ? null : leaseIdOf(fields);

@@ -1,21 +1,21 @@
 import { KEY_MAX_BYTES } from "@quorate/wire";
 import { getUint64 } from "../encoding/integers.ts";
-import { isKeySize, isValueSize } from "../commands/kv-command.ts";
+import { isValidKeySize, isValidValueSize } from "../commands/kv-command.ts";
 import type { PairRun } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, storedPairBytes } from "../memory/value-slabs.ts";
-import { damaged } from "../encoding/snapshot-error.ts";
+import { damagedSnapshotError } from "../encoding/snapshot-error.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
 import { ChangeNumberCheck } from "./change-number-check.ts";
 import { VersionHashInput } from "./version-hash-input.ts";
-import { VERSION_BYTES } from "./version-pins.ts";
-import type { Rows, VersionFields } from "./version-table.ts";
+import { VERSION_OVERHEAD_BYTES } from "./version-pins.ts";
+import type { SnapshotRows, VersionFields } from "./version-table.ts";
 
 /**
  * A batch of consecutive key versions from a snapshot, stored in part of a buffer. Each version has
  * a fixed-size metadata row and a key-value pair. The rows start at the offset `rowsAt`, and the
  * pairs at the offset `at`.
  */
-export interface VersionRun extends PairRun, Rows {
+export interface VersionBatch extends PairRun, SnapshotRows {
   readonly rowsAt: number;
 }
 
@@ -58,7 +58,7 @@ const OUT_OF_ORDER = "the keys and their versions are out of order";
 export class VersionCheck {
   readonly #hash: StateHash;
   readonly #compactRevision: number;
-  readonly #numberCheck: ChangeNumberCheck;
+  readonly #changeNumberCheck: ChangeNumberCheck;
   readonly #hashInput = new VersionHashInput();
   readonly #lastKey = new Uint8Array(KEY_MAX_BYTES);
   #lastKeyBytes = 0;
@@ -78,7 +78,7 @@ export class VersionCheck {
   constructor(hash: StateHash, { compactRevision, firstRevision, revision }: RevisionSpan) {
     this.#hash = hash;
     this.#compactRevision = compactRevision;
-    this.#numberCheck = new ChangeNumberCheck(firstRevision, revision, compactRevision);
+    this.#changeNumberCheck = new ChangeNumberCheck(firstRevision, revision, compactRevision);
   }
 
   /**
@@ -86,14 +86,14 @@ export class VersionCheck {
    * flag per version: 1 if it is the first version of its key, otherwise 0. The next call
    * overwrites the returned array.
    */
-  add(run: VersionRun): Uint8Array {
-    const { bytes, view, count, rowsAt, rowBytes, at, end } = run;
+  add(batch: VersionBatch): Uint8Array {
+    const { bytes, view, count, rowsAt, rowBytes, at, end } = batch;
     if (this.#isFirstOfKey.length < count) this.#isFirstOfKey = new Uint8Array(count);
     let pairAt = at;
-    for (let number = 0; number < count; number++) {
-      const rowAt = rowsAt + number * rowBytes;
+    for (let rowIndex = 0; rowIndex < count; rowIndex++) {
+      const rowAt = rowsAt + rowIndex * rowBytes;
       if (!this.#isValidPair(view, pairAt, end) || !hasSafeNumbers(view, rowAt)) {
-        throw damaged("a version is malformed");
+        throw damagedSnapshotError("a version is malformed");
       }
       const keyBytes = view.getUint32(pairAt + 4);
       const pairBytes = keyBytes + view.getUint32(pairAt + 8);
@@ -101,14 +101,18 @@ export class VersionCheck {
       const subRevision = view.getUint32(rowAt + 40);
       const startsKey = this.#advanceToKey(bytes, pairAt + PAIR_HEADER_BYTES, keyBytes);
       if (startsKey) this.#endKey();
-      else if (!this.#isAfterLast(revision, subRevision)) throw damaged(OUT_OF_ORDER);
-      this.#isFirstOfKey[number] = startsKey ? 1 : 0;
+      else if (!this.#isAfterLastVersion(revision, subRevision)) {
+        throw damagedSnapshotError(OUT_OF_ORDER);
+      }
+      this.#isFirstOfKey[rowIndex] = startsKey ? 1 : 0;
       const isDeletion = getUint64(view, rowAt + 16) === 0;
-      this.#lastHashInput = isDeletion ? null : this.#hashInput.ofRow(run, rowAt, keyBytes);
-      this.#count(revision, subRevision, pairBytes);
+      this.#lastHashInput = isDeletion
+        ? null
+        : this.#hashInput.fromSnapshotRow(batch, rowAt, keyBytes);
+      this.#recordVersion(revision, subRevision, pairBytes);
       pairAt += storedPairBytes(pairBytes);
     }
-    if (pairAt !== end) throw damaged("a version is malformed");
+    if (pairAt !== end) throw damagedSnapshotError("a version is malformed");
     return this.#isFirstOfKey;
   }
 
@@ -120,21 +124,21 @@ export class VersionCheck {
     const { key, value, modRevision } = version;
     this.#endKey();
     this.#lastHashInput =
-      version.version === 0 ? null : this.#hashInput.ofFields(version, key.length);
-    this.#count(modRevision, 0, key.length + value.length);
+      version.version === 0 ? null : this.#hashInput.fromFields(version, key.length);
+    this.#recordVersion(modRevision, 0, key.length + value.length);
   }
 
   /** Call after the last version. */
   finish(): VersionTotals {
     this.#endKey();
-    if (!this.#numberCheck.isComplete) throw damaged("changes are missing");
+    if (!this.#changeNumberCheck.isComplete) throw damagedSnapshotError("changes are missing");
     return {
       keyCount: this.#keyCount,
       payloadBytes: this.#payloadBytes,
       oldVersionBytes: this.#totalBytes - this.#payloadBytes,
       deletionBytes: this.#deletionBytes,
       putBytes: this.#putBytes,
-      hasGapsAtCompaction: this.#numberCheck.hasGapsAtCompaction,
+      hasGapsAtCompaction: this.#changeNumberCheck.hasGapsAtCompaction,
     };
   }
 
@@ -143,8 +147,8 @@ export class VersionCheck {
     const keyBytes = view.getUint32(at + 4);
     const valueBytes = view.getUint32(at + 8);
     return (
-      isKeySize(keyBytes) &&
-      isValueSize(valueBytes) &&
+      isValidKeySize(keyBytes) &&
+      isValidValueSize(valueBytes) &&
       at + storedPairBytes(keyBytes + valueBytes) <= end
     );
   }
@@ -155,33 +159,39 @@ export class VersionCheck {
    */
   #advanceToKey(bytes: Uint8Array, keyAt: number, keyBytes: number): boolean {
     const last = this.#lastKey;
-    const sharedMax = Math.min(keyBytes, this.#lastKeyBytes);
+    const shorterKeyBytes = Math.min(keyBytes, this.#lastKeyBytes);
     let at = 0;
-    while (at < sharedMax && last[at] === bytes[keyAt + at]) at++;
+    while (at < shorterKeyBytes && last[at] === bytes[keyAt + at]) at++;
     const order =
-      at < sharedMax ? (bytes[keyAt + at] ?? 0) - (last[at] ?? 0) : keyBytes - this.#lastKeyBytes;
-    if (order < 0) throw damaged(OUT_OF_ORDER);
+      at < shorterKeyBytes
+        ? (bytes[keyAt + at] ?? 0) - (last[at] ?? 0)
+        : keyBytes - this.#lastKeyBytes;
+    if (order < 0) throw damagedSnapshotError(OUT_OF_ORDER);
     for (; at < keyBytes; at++) last[at] = bytes[keyAt + at] ?? 0;
     this.#lastKeyBytes = keyBytes;
     return order > 0;
   }
 
-  #isAfterLast(revision: number, subRevision: number): boolean {
+  #isAfterLastVersion(revision: number, subRevision: number): boolean {
     return revision === this.#lastRevision
       ? subRevision > this.#lastSubRevision
       : revision > this.#lastRevision;
   }
 
-  #count(revision: number, subRevision: number, pairBytes: number): void {
-    if (revision >= this.#compactRevision && !this.#numberCheck.add(revision, subRevision)) {
-      throw damaged(`it has a change of revision ${revision}, which it does not cover`);
+  #recordVersion(revision: number, subRevision: number, pairBytes: number): void {
+    if (revision >= this.#compactRevision && !this.#changeNumberCheck.add(revision, subRevision)) {
+      throw damagedSnapshotError(
+        `it has a change of revision ${revision}, which it does not cover`,
+      );
     }
     this.#lastRevision = revision;
     this.#lastSubRevision = subRevision;
     this.#lastPairBytes = pairBytes;
     this.#totalBytes += pairBytes;
     if (this.#lastHashInput === null) this.#deletionBytes += pairBytes;
-    else if (revision >= this.#compactRevision) this.#putBytes += pairBytes + VERSION_BYTES;
+    else if (revision >= this.#compactRevision) {
+      this.#putBytes += pairBytes + VERSION_OVERHEAD_BYTES;
+    }
     this.#versionCount += 1;
   }
 
@@ -200,6 +210,6 @@ export class VersionCheck {
 
 /** Whether a row's revisions and version are below 2^53. */
 function hasSafeNumbers(view: DataView, at: number): boolean {
-  const high = view.getUint32(at) | view.getUint32(at + 8) | view.getUint32(at + 16);
-  return high >>> 21 === 0;
+  const highWords = view.getUint32(at) | view.getUint32(at + 8) | view.getUint32(at + 16);
+  return highWords >>> 21 === 0;
 }

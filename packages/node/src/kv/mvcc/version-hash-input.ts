@@ -1,12 +1,12 @@
 import { getUint64 } from "../encoding/integers.ts";
-import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
-import type { Rows, VersionFields, VersionTable } from "./version-table.ts";
+import { STAMP_OFFSET, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
+import type { SnapshotRows, VersionFields, VersionTable } from "./version-table.ts";
 
 /**
  * Greater than any key's length, so that two values fit in one number: `stampLow` times this
  * factor, plus the key's length.
  */
-const KEY_LENGTH_RADIX = 2 ** 16;
+const STAMP_LOW_MULTIPLIER = 2 ** 16;
 
 /**
  * Builds the array of numbers that represents a key's newest version in the state hash. The array
@@ -23,20 +23,20 @@ const KEY_LENGTH_RADIX = 2 ** 16;
  * words are 0, which gives the same hash as in earlier releases.
  */
 export class VersionHashInput {
-  readonly #withLease = new Float64Array(9);
-  readonly #withoutLease: Float64Array = this.#withLease.subarray(0, 7);
+  readonly #inputWithLease = new Float64Array(9);
+  readonly #inputWithoutLease: Float64Array = this.#inputWithLease.subarray(0, 7);
 
-  of(versions: VersionTable, version: number, keyBytes: number): Float64Array {
-    versions.describe(version, this.#withLease);
-    return this.#complete(keyBytes);
+  fromTable(versions: VersionTable, versionId: number, keyLength: number): Float64Array {
+    versions.writeHashInput(versionId, this.#inputWithLease);
+    return this.#packKeyLengthAndTrim(keyLength);
   }
 
   /** Builds the array for a version that is stored in a snapshot, in the row at byte offset `at`. */
-  ofRow({ view, rowBytes }: Rows, at: number, keyBytes: number): Float64Array {
-    const input = this.#withLease;
+  fromSnapshotRow({ view, rowBytes }: SnapshotRows, at: number, keyLength: number): Float64Array {
+    const input = this.#inputWithLease;
     const isStamped = rowBytes === STAMPED_ROW_BYTES;
-    input[0] = isStamped ? view.getUint32(at + STAMP_AT) : 0;
-    input[2] = isStamped ? view.getUint32(at + STAMP_AT + 4) : 0;
+    input[0] = isStamped ? view.getUint32(at + STAMP_OFFSET) : 0;
+    input[2] = isStamped ? view.getUint32(at + STAMP_OFFSET + 4) : 0;
     input[1] = view.getUint32(at + 28);
     input[3] = view.getUint32(at + 24);
     input[4] = getUint64(view, at);
@@ -44,11 +44,11 @@ export class VersionHashInput {
     input[6] = getUint64(view, at + 16);
     input[7] = view.getUint32(at + 32);
     input[8] = view.getUint32(at + 36);
-    return this.#complete(keyBytes);
+    return this.#packKeyLengthAndTrim(keyLength);
   }
 
-  ofFields(fields: Omit<VersionFields, "keySlot">, keyBytes: number): Float64Array {
-    const input = this.#withLease;
+  fromFields(fields: Omit<VersionFields, "keySlot">, keyLength: number): Float64Array {
+    const input = this.#inputWithLease;
     input[0] = fields.stampHigh;
     input[2] = fields.stampLow;
     input[1] = fields.keyDigest;
@@ -58,14 +58,14 @@ export class VersionHashInput {
     input[6] = fields.version;
     input[7] = fields.leaseHigh;
     input[8] = fields.leaseLow;
-    return this.#complete(keyBytes);
+    return this.#packKeyLengthAndTrim(keyLength);
   }
 
-  #complete(keyBytes: number): Float64Array {
-    const input = this.#withLease;
-    input[2] = (input[2] ?? 0) * KEY_LENGTH_RADIX + keyBytes;
+  #packKeyLengthAndTrim(keyLength: number): Float64Array {
+    const input = this.#inputWithLease;
+    input[2] = (input[2] ?? 0) * STAMP_LOW_MULTIPLIER + keyLength;
     // Omit the lease elements if there is no lease, so that the hash equals that of release 0.1,
     // which had no leases.
-    return input[7] === 0 && input[8] === 0 ? this.#withoutLease : input;
+    return input[7] === 0 && input[8] === 0 ? this.#inputWithoutLease : input;
   }
 }

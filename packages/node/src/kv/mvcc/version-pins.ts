@@ -1,16 +1,16 @@
-const CHUNK_BITS = 12;
+const PIN_COUNT_CHUNK_BITS = 12;
 /**
  * Flag in a version's pin count, set once compaction has removed the version from the store's
  * history.
  */
-const DROPPED = 0x80_00_00_00;
+const DROPPED_FROM_HISTORY_FLAG = 0x80_00_00_00;
 /** The memory overhead of a version, besides its key and value. */
-export const VERSION_BYTES = 88;
+export const VERSION_OVERHEAD_BYTES = 88;
 /**
  * The sweep is the task that frees compacted versions. A reader that is scanning the store may
  * delay the sweep until the history has grown by this many bytes since the scan began.
  */
-const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
+const SCAN_HISTORY_GROWTH_MAX_BYTES: number = 8 * 1024 * 1024;
 /**
  * Readers are charged for compacted versions that their pins keep in memory. The charges are
  * updated whenever that memory has changed by this much.
@@ -21,17 +21,17 @@ const CHARGE_STEP_BYTES = 64 * 1024;
  * A reader that pins versions, as the store sees it. A pinned version stays in memory even if it is
  * compacted.
  */
-export interface PinHolder {
+export interface PinningReader {
   /** The oldest revision that it reads. */
   readonly oldestRevision: number;
   /**
-   * A second allowance for delaying the sweep. After using up `SCAN_SUPERSEDED_MAX_BYTES`, this
+   * A second allowance for delaying the sweep. After using up `SCAN_HISTORY_GROWTH_MAX_BYTES`, this
    * reader may still delay it as long as the store, including its history, is no larger than this.
    */
   readonly storeMaxBytes: number;
   /**
    * Whether the reader is waiting for its client. If so, it does not get the allowance
-   * `SCAN_SUPERSEDED_MAX_BYTES`, and only `storeMaxBytes` applies.
+   * `SCAN_HISTORY_GROWTH_MAX_BYTES`, and only `storeMaxBytes` applies.
    */
   readonly isWaiting: boolean;
   /** The size of the versions that it has pinned. */
@@ -65,12 +65,12 @@ export class VersionPins {
   /** Pin counts by version, in chunks that are allocated at first use. */
   readonly #pinCounts: (Uint32Array | undefined)[] = [];
   /** The readers, ordered by when they last made progress, least recent first. */
-  readonly #holders = new Set<PinHolder>();
+  readonly #readers = new Set<PinningReader>();
   /**
    * The readers that are still scanning, with the store's `supersededBytes` and `changes.end` when
    * each scan began.
    */
-  readonly #scans = new Map<PinHolder, { readonly bytes: number; readonly changes: number }>();
+  readonly #scans = new Map<PinningReader, { readonly bytes: number; readonly changes: number }>();
   /** The size of the versions that only pins keep in memory. */
   #retainedBytes = 0;
   #chargedBytes = 0;
@@ -80,63 +80,65 @@ export class VersionPins {
     this.#free = free;
   }
 
-  beginScan(holder: PinHolder): void {
-    this.#holders.add(holder);
+  beginScan(reader: PinningReader): void {
+    this.#readers.add(reader);
     const { supersededBytes, changes } = this.#store;
-    this.#scans.set(holder, { bytes: supersededBytes, changes: changes.end });
+    this.#scans.set(reader, { bytes: supersededBytes, changes: changes.end });
   }
 
-  endScan(holder: PinHolder): void {
-    this.#scans.delete(holder);
+  endScan(reader: PinningReader): void {
+    this.#scans.delete(reader);
   }
 
-  noteProgress(holder: PinHolder): void {
-    if (this.#holders.delete(holder)) this.#holders.add(holder);
-    this.settle();
+  noteProgress(reader: PinningReader): void {
+    if (this.#readers.delete(reader)) this.#readers.add(reader);
+    this.updateRetainedBytes();
   }
 
-  /** Call once `holder` has no pins left. */
-  remove(holder: PinHolder): void {
-    this.#holders.delete(holder);
-    if (this.#chargedBytes > 0) this.#chargeHolders();
+  /** Call once `reader` has no pins left. */
+  remove(reader: PinningReader): void {
+    this.#readers.delete(reader);
+    if (this.#chargedBytes > 0) this.#chargeReaders();
   }
 
   /**
    * Invalidates all readers. Call when a snapshot replaces the store, or they would keep the old
    * store in memory.
    */
-  abandon(): void {
-    for (const holder of this.#holders) holder.lose("replaced");
+  invalidateAllReaders(): void {
+    for (const reader of this.#readers) reader.lose("replaced");
   }
 
   pin(version: number): void {
-    const counts = (this.#pinCounts[version >>> CHUNK_BITS] ??= new Uint32Array(1 << CHUNK_BITS));
-    const at = version % counts.length;
-    counts[at] = (counts[at] ?? 0) + 1;
+    const counts = (this.#pinCounts[version >>> PIN_COUNT_CHUNK_BITS] ??= new Uint32Array(
+      1 << PIN_COUNT_CHUNK_BITS,
+    ));
+    const indexInChunk = version % counts.length;
+    counts[indexInChunk] = (counts[indexInChunk] ?? 0) + 1;
   }
 
   /** Releases one pin. Returns true if the version was freed as a result. */
   unpin(version: number): boolean {
-    const counts = this.#pinCounts[version >>> CHUNK_BITS] as Uint32Array;
-    const at = version % counts.length;
-    const count = (counts[at] ?? 0) - 1;
-    counts[at] = count === DROPPED ? 0 : count;
-    if (count !== DROPPED) return false;
+    const counts = this.#pinCounts[version >>> PIN_COUNT_CHUNK_BITS] as Uint32Array;
+    const indexInChunk = version % counts.length;
+    const count = (counts[indexInChunk] ?? 0) - 1;
+    counts[indexInChunk] = count === DROPPED_FROM_HISTORY_FLAG ? 0 : count;
+    if (count !== DROPPED_FROM_HISTORY_FLAG) return false;
     this.droppedCount -= 1;
-    this.#retainedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
+    this.#retainedBytes -= VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
     this.#free(version);
     return true;
   }
 
   /** Frees a version that has left the history: now, or when its last pin is released. */
   drop(version: number): void {
-    const counts = this.#pinCounts[version >>> CHUNK_BITS];
-    const at = version % (1 << CHUNK_BITS);
-    const count = counts?.[at] ?? 0;
+    const counts = this.#pinCounts[version >>> PIN_COUNT_CHUNK_BITS];
+    const indexInChunk = version % (1 << PIN_COUNT_CHUNK_BITS);
+    const count = counts?.[indexInChunk] ?? 0;
     if (counts === undefined || count === 0) return this.#free(version);
-    counts[at] = count + DROPPED;
+    counts[indexInChunk] = count + DROPPED_FROM_HISTORY_FLAG;
     this.droppedCount += 1;
-    this.#retainedBytes += VERSION_BYTES + this.#store.bytesOf(version);
+    this.#retainedBytes += VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
   }
 
   /**
@@ -148,24 +150,26 @@ export class VersionPins {
     let limit = compactRevision;
     if (this.#scans.size === 0) return limit;
     const storeBytes = this.#store.payloadBytes + this.#store.oldVersionBytes;
-    for (const [scan, atScanStart] of this.#scans) {
-      if (scan.oldestRevision + 1 >= compactRevision) continue;
+    for (const [scanningReader, atScanStart] of this.#scans) {
+      if (scanningReader.oldestRevision + 1 >= compactRevision) continue;
       // Add the per-version overhead. The quota ignores it, but it is most of the memory if keys
       // and values are small.
-      const overheadBytes = VERSION_BYTES * (this.#store.changes.end - atScanStart.changes);
+      const overheadBytes =
+        VERSION_OVERHEAD_BYTES * (this.#store.changes.end - atScanStart.changes);
       const grownBytes = supersededBytes - atScanStart.bytes + overheadBytes;
-      const isPastAllowance = scan.isWaiting || grownBytes > SCAN_SUPERSEDED_MAX_BYTES;
-      if (isPastAllowance && storeBytes + overheadBytes > scan.storeMaxBytes) {
-        scan.lose("compacted");
-      } else limit = Math.min(limit, scan.oldestRevision + 1);
+      const isPastAllowance =
+        scanningReader.isWaiting || grownBytes > SCAN_HISTORY_GROWTH_MAX_BYTES;
+      if (isPastAllowance && storeBytes + overheadBytes > scanningReader.storeMaxBytes) {
+        scanningReader.lose("compacted");
+      } else limit = Math.min(limit, scanningReader.oldestRevision + 1);
     }
     return limit;
   }
 
   /** Updates the memory charged to readers. Call after versions were dropped or unpinned. */
-  settle(): void {
+  updateRetainedBytes(): void {
     const changedBytes = Math.abs(this.#retainedBytes - this.#chargedBytes);
-    if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeHolders();
+    if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeReaders();
   }
 
   /**
@@ -173,14 +177,14 @@ export class VersionPins {
    * same version, but each byte is charged only once. Only readers of a compacted revision are
    * charged, starting with the one that has gone longest without progress.
    */
-  #chargeHolders(): void {
+  #chargeReaders(): void {
     let unchargedBytes = this.#retainedBytes;
     this.#chargedBytes = unchargedBytes;
-    for (const holder of this.#holders) {
-      const isCompacted = holder.oldestRevision < this.#store.compactRevision;
-      const bytes = isCompacted ? Math.min(unchargedBytes, holder.pinnedBytes) : 0;
+    for (const reader of this.#readers) {
+      const isCompacted = reader.oldestRevision < this.#store.compactRevision;
+      const bytes = isCompacted ? Math.min(unchargedBytes, reader.pinnedBytes) : 0;
       unchargedBytes -= bytes;
-      holder.charge(bytes);
+      reader.charge(bytes);
     }
   }
 }

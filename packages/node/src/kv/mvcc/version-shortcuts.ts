@@ -1,9 +1,9 @@
 import { countWhile } from "../primitives/binary-search.ts";
 import type { VersionTable } from "./version-table.ts";
-import { NONE } from "./version-table.ts";
+import { NO_SLOT } from "./version-table.ts";
 
 /** A shortcut (skip pointer) is created after every this many versions of a key. */
-export const SHORTCUT_STEPS = 64;
+export const VERSIONS_PER_SHORTCUT = 64;
 
 interface Shortcut {
   readonly revision: number;
@@ -40,10 +40,10 @@ export class VersionShortcuts {
     let at = shortcuts[position]?.version ?? from;
     for (let steps = 1; ; steps++) {
       const previous = versions.previousOf(at);
-      if (previous === NONE || versions.modRevisionOf(previous) <= revision) break;
+      if (previous === NO_SLOT || versions.modRevisionOf(previous) <= revision) break;
       at = previous;
       this.steps += 1;
-      if (steps % SHORTCUT_STEPS > 0) continue;
+      if (steps % VERSIONS_PER_SHORTCUT > 0) continue;
       added.push({ revision: versions.modRevisionOf(at), version: at });
     }
     if (added.length > 0) {

@@ -4,11 +4,11 @@ import type { KeyRecord, LeaseId } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
 import { workOfBytes } from "../../ports/work.ts";
 import { ChangeLog } from "./change-log.ts";
-import { CompactedDeletes, SPAN_WORK } from "./compacted-deletes.ts";
+import { CompactedDeletes, WORK_PER_SUMMARIZED_DELETE } from "./compacted-deletes.ts";
 import type { HashSeed } from "./key-hash.ts";
 import { digestOf, keyHash } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
-import type { Extent, KeyVisitor, RunVisitor } from "./key-order.ts";
+import type { RangeSizeBounds, KeyVisitor, RunVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
 import { NO_STAMP, type Stamp } from "../primitives/stamp.ts";
@@ -16,12 +16,12 @@ import { leaseIdOf, leaseWords } from "../primitives/lease-id.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
 import { VersionHashInput } from "./version-hash-input.ts";
-import { VERSION_BYTES, VersionPins } from "./version-pins.ts";
+import { VERSION_OVERHEAD_BYTES, VersionPins } from "./version-pins.ts";
 import type { RevisionSpan, VersionTotals } from "./version-check.ts";
 import { VersionRestorer } from "./version-restorer.ts";
-import { SHORTCUT_STEPS, VersionShortcuts } from "./version-shortcuts.ts";
+import { VERSIONS_PER_SHORTCUT, VersionShortcuts } from "./version-shortcuts.ts";
 import type { VersionFields } from "./version-table.ts";
-import { NONE, VersionTable } from "./version-table.ts";
+import { NO_SLOT, VersionTable } from "./version-table.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -38,7 +38,7 @@ export interface RevisionPoint {
  * The position and lease of a put. `sub` is its index among the changes of its revision, counting
  * from 0.
  */
-export interface Change extends RevisionPoint {
+export interface PutMetadata extends RevisionPoint {
   readonly lease: LeaseId | null;
 }
 
@@ -62,7 +62,7 @@ type Totals = Pick<
   "keyCount" | "payloadBytes" | "oldVersionBytes" | "oldVersionCount" | "deletionBytes" | "putBytes"
 >;
 
-interface Pair {
+interface KeyValuePair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
@@ -77,7 +77,7 @@ const LARGE_PAIR_BYTES = 1024;
  * The CPU cost of one operation on a version: adding it, freeing it or building its record. It is
  * in the work units of ports/work.ts, and excludes the cost per byte.
  */
-const VERSION_WORK = 40;
+const WORK_PER_VERSION = 40;
 
 /**
  * The MVCC storage: every version of every key since the last compaction, plus the newest version
@@ -87,7 +87,7 @@ const VERSION_WORK = 40;
  * old revision therefore needs no copy, as long as the versions are not freed meanwhile.
  */
 export class VersionStore {
-  readonly pins: VersionPins = new VersionPins(this, (version) => this.#free(version));
+  readonly pins: VersionPins = new VersionPins(this, (version) => this.#releaseMemory(version));
   /** The work units spent on this store so far. Callers add the cost of their own processing. */
   work = 0;
   /**
@@ -107,7 +107,7 @@ export class VersionStore {
   readonly #index: KeyIndex = new KeyIndex((slot, key) =>
     this.#values.hasKey(this.#locationOfKey(slot), key),
   );
-  readonly #order: KeyOrder = new KeyOrder({
+  readonly #keyOrder: KeyOrder = new KeyOrder({
     compare: (slot, key) => this.#values.compareKey(this.#locationOfKey(slot), key),
     keyOf: (slot) => this.#values.keyAt(this.#locationOfKey(slot)),
   });
@@ -127,7 +127,7 @@ export class VersionStore {
   /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readerCount = 0;
   /** The totals as of {@link hideWrites}. */
-  #visibleTotals: Totals | null = null;
+  #totalsBeforeHiddenWrites: Totals | null = null;
 
   /** @param hash Updated whenever a key's newest version changes. */
   constructor(hash: StateHash) {
@@ -136,35 +136,35 @@ export class VersionStore {
 
   /** Number of existing keys. */
   get keyCount(): number {
-    return this.#visibleTotals?.keyCount ?? this.#keyCount;
+    return this.#totalsBeforeHiddenWrites?.keyCount ?? this.#keyCount;
   }
 
   /** Total size of the existing keys and their values. */
   get payloadBytes(): number {
-    return this.#visibleTotals?.payloadBytes ?? this.#payloadBytes;
+    return this.#totalsBeforeHiddenWrites?.payloadBytes ?? this.#payloadBytes;
   }
 
   /** Total size of the old versions that have not been freed. */
   get oldVersionBytes(): number {
-    return this.#visibleTotals?.oldVersionBytes ?? this.#oldVersionBytes;
+    return this.#totalsBeforeHiddenWrites?.oldVersionBytes ?? this.#oldVersionBytes;
   }
 
   /** Number of old versions and deletions that have not been freed. */
   get oldVersionCount(): number {
     return (
-      this.#visibleTotals?.oldVersionCount ??
+      this.#totalsBeforeHiddenWrites?.oldVersionCount ??
       this.#versions.count - this.#keyCount - this.pins.droppedCount
     );
   }
 
   /** The size of the keys in deletion markers (tombstones). Included in {@link oldVersionBytes}. */
   get deletionBytes(): number {
-    return this.#visibleTotals?.deletionBytes ?? this.#deletionBytes;
+    return this.#totalsBeforeHiddenWrites?.deletionBytes ?? this.#deletionBytes;
   }
 
   /** The sum of {@link putBytesOf} over the {@link changes}. */
   get putBytes(): number {
-    return this.#visibleTotals?.putBytes ?? this.#putBytes;
+    return this.#totalsBeforeHiddenWrites?.putBytes ?? this.#putBytes;
   }
 
   /** Cumulative size of all old versions, including freed ones. */
@@ -189,7 +189,7 @@ export class VersionStore {
       this.#values,
       this.#keys,
       this.#index,
-      this.#order,
+      this.#keyOrder,
       this.#changes,
     ];
     return parts.reduce((sum, { reservedBytes }) => sum + reservedBytes, 0);
@@ -214,60 +214,63 @@ export class VersionStore {
 
   /** Call when a snapshot of the whole store is about to replace the log. */
   noteSnapshot(): void {
-    this.#values.forgetLenders();
+    this.#values.resetBorrowedBytes();
     this.#grownBytes = 0;
   }
 
   /**
-   * The newest version of `key`, even if {@link hideWrites} hides it, or {@link NONE} if the key
+   * The newest version of `key`, even if {@link hideWrites} hides it, or {@link NO_SLOT} if the key
    * does not exist.
    */
   find(key: Uint8Array): number {
     const slot = this.slotOf(key);
-    if (slot === NONE) return NONE;
+    if (slot === NO_SLOT) return NO_SLOT;
     const version = this.#keys.newestOf(slot);
-    return this.#versions.isDeletion(version) ? NONE : version;
+    return this.#versions.isDeletion(version) ? NO_SLOT : version;
   }
 
-  /** The version of `key` at `moment`, or {@link NONE}. */
-  findAt(key: Uint8Array, moment: RevisionPoint): number {
+  /** The version of `key` at `point`, or {@link NO_SLOT}. */
+  findAt(key: Uint8Array, point: RevisionPoint): number {
     const slot = this.slotOf(key);
-    return slot === NONE ? NONE : this.versionAt(slot, moment);
+    return slot === NO_SLOT ? NO_SLOT : this.versionAt(slot, point);
   }
 
-  /** The version that the key in `slot` had at `moment`, or {@link NONE} if it did not exist. */
-  versionAt(slot: number, moment: RevisionPoint): number {
-    const version = this.changeAt(slot, moment);
-    return version === NONE || this.#versions.isDeletion(version) ? NONE : version;
+  /** The version that the key in `slot` had at `point`, or {@link NO_SLOT} if it did not exist. */
+  versionAt(slot: number, point: RevisionPoint): number {
+    const version = this.changeAt(slot, point);
+    return version === NO_SLOT || this.#versions.isDeletion(version) ? NO_SLOT : version;
   }
 
   /** Like {@link versionAt}, but the version may be a deletion that has not been freed. */
   changeAt(slot: number, { revision, sub }: RevisionPoint): number {
     const versions = this.#versions;
     let steps = 0;
-    for (let at = this.#keys.newestOf(slot); at !== NONE; at = versions.previousOf(at)) {
+    for (let at = this.#keys.newestOf(slot); at !== NO_SLOT; at = versions.previousOf(at)) {
       const modRevision = versions.modRevisionOf(at);
       this.work += 1;
-      if (++steps === SHORTCUT_STEPS && modRevision > revision) {
+      if (++steps === VERSIONS_PER_SHORTCUT && modRevision > revision) {
         at = this.#seekWithShortcuts(slot, at, revision);
       }
-      if (modRevision < revision || (modRevision === revision && versions.subOf(at) < sub)) {
+      if (
+        modRevision < revision ||
+        (modRevision === revision && versions.subRevisionOf(at) < sub)
+      ) {
         return at;
       }
     }
-    return NONE;
+    return NO_SLOT;
   }
 
-  /** The slot of a key that has any version, or {@link NONE}. */
+  /** The slot of a key that has any version, or {@link NO_SLOT}. */
   slotOf(key: Uint8Array): number {
     return this.#index.find(key, keyHash(this.#seed, key));
   }
 
-  /** The key's first change at or after `revision`, which must not be compacted, or {@link NONE}. */
+  /** The key's first change at or after `revision`, which must not be compacted, or {@link NO_SLOT}. */
   firstChangeFrom(slot: number, revision: number): number {
     const newest = this.newestOf(slot);
     return this.modRevisionOf(newest) < revision
-      ? NONE
+      ? NO_SLOT
       : this.#seekWithShortcuts(slot, newest, revision - 1);
   }
 
@@ -282,18 +285,18 @@ export class VersionStore {
 
   /**
    * The version that the key had just before the revision that wrote `version` (etcd's `prevKv`).
-   * {@link NONE} if that revision created the key, or if the earlier version is compacted.
+   * {@link NO_SLOT} if that revision created the key, or if the earlier version is compacted.
    */
-  beforeRevisionOf(version: number): number {
+  prevKvVersionOf(version: number): number {
     const { version: count, modRevision: revision } = this.#versions.fieldsOf(version);
-    if (count === 1 || revision <= this.#compactRevision) return NONE;
+    if (count === 1 || revision <= this.#compactRevision) return NO_SLOT;
     let at = version;
-    while (at !== NONE && this.modRevisionOf(at) === revision) at = this.olderOf(at);
-    return at === NONE || this.isDeletion(at) ? NONE : at;
+    while (at !== NO_SLOT && this.modRevisionOf(at) === revision) at = this.olderOf(at);
+    return at === NO_SLOT || this.isDeletion(at) ? NO_SLOT : at;
   }
 
   /**
-   * The key's version before `version`, or {@link NONE}. Unlike {@link beforeRevisionOf}, it also
+   * The key's version before `version`, or {@link NO_SLOT}. Unlike {@link prevKvVersionOf}, it also
    * returns deletions and compacted versions, which a copy of the whole store needs.
    */
   olderOf(version: number): number {
@@ -301,19 +304,19 @@ export class VersionStore {
   }
 
   /** Whether the key in `slot` comes before `key`. */
-  isBelow(slot: number, key: Uint8Array): boolean {
+  isKeyBefore(slot: number, key: Uint8Array): boolean {
     this.work += 1 + (Math.min(key.length, KEY_MAX_BYTES) >>> 7);
     return this.#values.compareKey(this.#locationOfKey(slot), key) < 0;
   }
 
   /** Visits the key slots from `key` onwards, including deleted keys that have not been freed. */
   visitFrom(key: Uint8Array, visit: KeyVisitor): void {
-    this.#order.visitFrom(key, visit);
+    this.#keyOrder.visitFrom(key, visit);
   }
 
   /** Like {@link visitFrom}, for the keys below `key` (all if null), in descending order. */
   visitBelow(key: Uint8Array | null, visit: KeyVisitor): void {
-    this.#order.visitBelow(key, visit);
+    this.#keyOrder.visitBelow(key, visit);
   }
 
   /**
@@ -321,12 +324,12 @@ export class VersionStore {
    * stops at `end`. A null `end` means no upper bound.
    */
   visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
-    this.#order.visitRuns(key, end, visit);
+    this.#keyOrder.visitRuns(key, end, visit);
   }
 
   /** Upper bounds on the size of the range from `key` to `end`. */
-  extentOf(key: Uint8Array, end: Uint8Array | null): Extent {
-    return this.#order.extentOf(key, end);
+  rangeSizeBounds(key: Uint8Array, end: Uint8Array | null): RangeSizeBounds {
+    return this.#keyOrder.extentOf(key, end);
   }
 
   fieldsOf(version: number): VersionFields {
@@ -372,7 +375,7 @@ export class VersionStore {
 
   /** A view of the value, valid until the store next changes. */
   viewOf(version: number): Uint8Array {
-    const view = this.#values.viewAt(this.#versions.locationOf(version));
+    const view = this.#values.valueViewAt(this.#versions.locationOf(version));
     this.work += 2 + workOfBytes(view.length);
     return view;
   }
@@ -384,7 +387,7 @@ export class VersionStore {
 
   /** The memory that the put of `version` took, or 0 for a deletion. */
   putBytesOf(version: number): number {
-    return this.isDeletion(version) ? 0 : this.bytesOf(version) + VERSION_BYTES;
+    return this.isDeletion(version) ? 0 : this.bytesOf(version) + VERSION_OVERHEAD_BYTES;
   }
 
   /**
@@ -392,14 +395,14 @@ export class VersionStore {
    * caller must not modify it.
    */
   valueOf(version: number): Uint8Array {
-    return this.#values.lastingAt(this.#versions.locationOf(version));
+    return this.#values.stableValueAt(this.#versions.locationOf(version));
   }
 
   /** The record of `version`, which is safe to retain: see {@link valueOf}. */
   recordOf(version: number, isValueWanted = true): KeyRecord {
     const fields = this.#versions.fieldsOf(version);
     const { createRevision, modRevision, version: count } = fields;
-    this.work += VERSION_WORK + workOfBytes(isValueWanted ? this.bytesOf(version) : 0);
+    this.work += WORK_PER_VERSION + workOfBytes(isValueWanted ? this.bytesOf(version) : 0);
     return {
       key: this.keyOf(version).slice(),
       createRevision,
@@ -411,20 +414,20 @@ export class VersionStore {
   }
 
   /** Sets `key` to a copy of `value`; returns whether the key is new. */
-  put(key: Uint8Array, value: Uint8Array, { revision, sub, lease }: Change): boolean {
+  put(key: Uint8Array, value: Uint8Array, { revision, sub, lease }: PutMetadata): boolean {
     const versions = this.#versions;
     const hash = keyHash(this.#seed, key);
     const slot = this.#index.find(key, hash);
-    const newest = slot === NONE ? NONE : this.#keys.newestOf(slot);
-    const isNew = newest === NONE || versions.isDeletion(newest);
+    const newest = slot === NO_SLOT ? NO_SLOT : this.#keys.newestOf(slot);
+    const isNew = newest === NO_SLOT || versions.isDeletion(newest);
     const { leaseHigh, leaseLow } = leaseWords(lease);
-    const keySlot = slot === NONE ? this.#keys.take() : slot;
+    const keySlot = slot === NO_SLOT ? this.#keys.allocateSlot() : slot;
     this.#add({ key, value }, newest, {
       createRevision: isNew ? revision : versions.createRevisionOf(newest),
       modRevision: revision,
-      version: isNew ? 1 : versions.countOf(newest) + 1,
+      version: isNew ? 1 : versions.putCountOf(newest) + 1,
       valueCrc: crc32(value),
-      keyDigest: newest === NONE ? digestOf(key) : versions.keyDigestOf(newest),
+      keyDigest: newest === NO_SLOT ? digestOf(key) : versions.keyDigestOf(newest),
       keySlot,
       leaseHigh,
       leaseLow,
@@ -432,11 +435,11 @@ export class VersionStore {
       stampHigh: this.stamp.stampHigh,
       stampLow: this.stamp.stampLow,
     });
-    if (slot === NONE) {
+    if (slot === NO_SLOT) {
       this.#index.add(keySlot, hash);
-      this.#order.add(keySlot, key);
+      this.#keyOrder.add(keySlot, key);
     } else if (isNew) {
-      this.#order.resetTally(key);
+      this.#keyOrder.invalidateLeafCount(key);
     }
     return isNew;
   }
@@ -444,7 +447,7 @@ export class VersionStore {
   /** Deletes an existing key, given its newest version. */
   delete(version: number, { revision, sub }: RevisionPoint): void {
     const key = this.keyOf(version);
-    this.#order.resetTally(key);
+    this.#keyOrder.invalidateLeafCount(key);
     this.#add({ key, value: NO_BYTES }, version, {
       createRevision: 0,
       modRevision: revision,
@@ -461,20 +464,20 @@ export class VersionStore {
   }
 
   /**
-   * Starts loading a snapshot into this empty store. `keys` is the approximate number of keys to
-   * expect.
+   * Starts loading a snapshot into this empty store. `expectedKeyCount` is the approximate number
+   * of keys to expect.
    */
-  beginRestore(span: RevisionSpan, keys: number): VersionRestorer {
+  beginRestore(span: RevisionSpan, expectedKeyCount: number): VersionRestorer {
     const parts = {
       versions: this.#versions,
       values: this.#values,
       keys: this.#keys,
       index: this.#index,
-      order: this.#order,
+      order: this.#keyOrder,
       changes: this.#changes,
       seed: this.#seed,
     };
-    return new VersionRestorer(parts, span, keys);
+    return new VersionRestorer(parts, span, expectedKeyCount);
   }
 
   /** Call once all versions of the snapshot are loaded. */
@@ -489,8 +492,8 @@ export class VersionStore {
   /**
    * Makes the history before `revision` unreadable. {@link sweep} frees it later.
    *
-   * @param keepsDeleteSummary Whether to keep {@link compactedDeletes}, so that a watch on an unchanged
-   * range may still start before `revision`.
+   * @param keepsDeleteSummary Whether to keep {@link compactedDeletes}, so that a watch on an
+   * unchanged range may still start before `revision`.
    */
   compact(revision: number, keepsDeleteSummary = false): void {
     if (!keepsDeleteSummary) this.compactedDeletes.forgetBefore(revision);
@@ -506,7 +509,7 @@ export class VersionStore {
   hideWrites(): void {
     const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount } = this;
     const { deletionBytes, putBytes } = this;
-    this.#visibleTotals = {
+    this.#totalsBeforeHiddenWrites = {
       keyCount,
       payloadBytes,
       oldVersionBytes,
@@ -514,13 +517,13 @@ export class VersionStore {
       deletionBytes,
       putBytes,
     };
-    this.#changes.hiddenFrom = this.#changes.end;
+    this.#changes.firstHiddenPosition = this.#changes.end;
     this.beginReading();
   }
 
   showWrites(): void {
-    this.#visibleTotals = null;
-    this.#changes.hiddenFrom = Infinity;
+    this.#totalsBeforeHiddenWrites = null;
+    this.#changes.firstHiddenPosition = Infinity;
     this.endReading();
   }
 
@@ -551,7 +554,7 @@ export class VersionStore {
       this.#freeBefore(version);
       this.#changes.shift();
     }
-    this.pins.settle();
+    this.pins.updateRetainedBytes();
     return changesLeft === 0;
   }
 
@@ -559,21 +562,21 @@ export class VersionStore {
    * Adds a compacted deletion to `summary`. The deletion is either `version` or the key's version
    * before it. Does nothing if neither is a deletion.
    */
-  summarize(version: number, summary: CompactedDeletes): void {
+  addDeletionToSummary(version: number, summary: CompactedDeletes): void {
     const deletion = this.isDeletion(version) ? version : this.olderOf(version);
-    if (deletion === NONE || !this.isDeletion(deletion)) return;
+    if (deletion === NO_SLOT || !this.isDeletion(deletion)) return;
     const revision = this.modRevisionOf(deletion);
     if (revision < summary.since) return;
     const older = this.olderOf(deletion);
     // If the same revision also put the key, that put is discarded too, so the summary cannot
     // describe the change as exactly one delete.
-    const isOnlyChangeOfKey = older === NONE || this.modRevisionOf(older) < revision;
+    const isOnlyChangeOfKey = older === NO_SLOT || this.modRevisionOf(older) < revision;
     summary.add(
       this.keyOf(deletion),
       revision,
-      isOnlyChangeOfKey ? this.#versions.subOf(deletion) : null,
+      isOnlyChangeOfKey ? this.#versions.subRevisionOf(deletion) : null,
     );
-    this.work += SPAN_WORK;
+    this.work += WORK_PER_SUMMARIZED_DELETE;
   }
 
   #seekWithShortcuts(slot: number, from: number, revision: number): number {
@@ -586,9 +589,9 @@ export class VersionStore {
   /** Frees the version before `version`, and the whole key if `version` is its final deletion. */
   #freeBefore(version: number): void {
     const previous = this.#versions.previousOf(version);
-    if (this.isDeletion(version)) this.summarize(version, this.compactedDeletes);
-    if (previous !== NONE) {
-      this.#drop(previous);
+    if (this.isDeletion(version)) this.addDeletionToSummary(version, this.compactedDeletes);
+    if (previous !== NO_SLOT) {
+      this.#dropFromHistory(previous);
       this.#versions.forgetPrevious(version);
     }
     if (!this.#versions.isDeletion(version)) return;
@@ -596,14 +599,14 @@ export class VersionStore {
     if (this.#keys.newestOf(slot) !== version) return;
     const key = this.keyOf(version);
     this.#index.remove(slot, keyHash(this.#seed, key));
-    this.#order.remove(slot, key);
+    this.#keyOrder.remove(slot, key);
     this.#keys.free(slot);
-    this.#drop(version);
+    this.#dropFromHistory(version);
   }
 
-  #drop(version: number): void {
+  #dropFromHistory(version: number): void {
     const bytes = this.bytesOf(version);
-    this.work += VERSION_WORK + (this.keyBytesOf(version) >>> 4);
+    this.work += WORK_PER_VERSION + (this.keyBytesOf(version) >>> 4);
     this.#oldVersionBytes -= bytes;
     if (this.isDeletion(version)) this.#deletionBytes -= bytes;
     this.#freedBytes += bytes;
@@ -611,23 +614,23 @@ export class VersionStore {
     this.pins.drop(version);
   }
 
-  #free(version: number): void {
+  #releaseMemory(version: number): void {
     this.#values.free(this.#versions.locationOf(version));
     this.#versions.free(version);
     this.#values.compactStep();
   }
 
-  /** Adds a key's newest version after `newest`, which is {@link NONE} for a new key. */
-  #add({ key, value }: Pair, newest: number, fields: VersionFields): void {
-    if (newest !== NONE) this.#supersede(newest);
+  /** Adds a key's newest version after `newest`, which is {@link NO_SLOT} for a new key. */
+  #add({ key, value }: KeyValuePair, newest: number, fields: VersionFields): void {
+    if (newest !== NO_SLOT) this.#supersede(newest);
     const version = this.#versions.add(fields, newest);
     this.#versions.setLocation(version, this.#values.store(version, key, value));
     const bytes = key.length + value.length;
-    this.work += VERSION_WORK + workOfBytes(bytes);
+    this.work += WORK_PER_VERSION + workOfBytes(bytes);
     if (bytes >= LARGE_PAIR_BYTES) this.#grownBytes += bytes;
     this.#setNewest(version, key.length, value.length);
     this.#changes.push(fields.modRevision, version);
-    if (fields.version > 0) this.#putBytes += bytes + VERSION_BYTES;
+    if (fields.version > 0) this.#putBytes += bytes + VERSION_OVERHEAD_BYTES;
   }
 
   #setNewest(version: number, keyBytes: number, valueBytes: number): void {
@@ -654,7 +657,7 @@ export class VersionStore {
   }
 
   #hashInputOf(version: number, keyBytes: number): Float64Array {
-    return this.#hashInput.of(this.#versions, version, keyBytes);
+    return this.#hashInput.fromTable(this.#versions, version, keyBytes);
   }
 
   #locationOfKey(slot: number): number {

@@ -1,7 +1,7 @@
 import { assert } from "../../raft/index.ts";
 import { allocateSlab } from "../memory/dropped-memory.ts";
 import { getUint64 } from "../encoding/integers.ts";
-import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
+import { STAMP_OFFSET, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
 import type { Stamp } from "../primitives/stamp.ts";
 
 const CHUNK_BITS = 12;
@@ -19,7 +19,7 @@ const CHUNK_SLOTS = 1 << CHUNK_BITS;
  */
 const SLOT_BYTES = 68;
 /** No such slot. */
-export const NONE = -1;
+export const NO_SLOT = -1;
 
 /** The metadata of one version of a key. */
 export interface VersionFields extends Stamp {
@@ -38,7 +38,7 @@ export interface VersionFields extends Stamp {
 }
 
 /** A buffer with a snapshot's version rows. The size of a row depends on the snapshot's format. */
-export interface Rows {
+export interface SnapshotRows {
   readonly view: DataView;
   readonly rowBytes: number;
 }
@@ -51,14 +51,14 @@ export interface Rows {
  */
 export class VersionTable {
   readonly #chunks: DataView[] = [];
-  #slotCount = 0;
+  #createdSlotCount = 0;
   /** Free slots form a linked list through their first field. */
-  #firstFree = NONE;
-  #count = 0;
+  #firstFree = NO_SLOT;
+  #usedSlotCount = 0;
 
   /** Slots in use. */
   get count(): number {
-    return this.#count;
+    return this.#usedSlotCount;
   }
 
   get reservedBytes(): number {
@@ -66,7 +66,7 @@ export class VersionTable {
   }
 
   /**
-   * Allocates a slot for a version that follows `previous` (or {@link NONE}). Its location is not
+   * Allocates a slot for a version that follows `previous` (or {@link NO_SLOT}). Its location is not
    * set.
    */
   add(fields: VersionFields, previous: number): number {
@@ -89,32 +89,37 @@ export class VersionTable {
   }
 
   /** Like {@link add}, but reads the fields from a snapshot row without allocating an object. */
-  addRow({ view: row, rowBytes }: Rows, from: number, keySlot: number, previous: number): number {
+  addRow(
+    { view: row, rowBytes }: SnapshotRows,
+    rowOffset: number,
+    keySlot: number,
+    previous: number,
+  ): number {
     const slot = this.#allocateSlot();
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
-    view.setFloat64(at, getUint64(row, from));
-    view.setFloat64(at + 8, getUint64(row, from + 8));
-    view.setFloat64(at + 16, getUint64(row, from + 16));
-    view.setUint32(at + 32, row.getUint32(from + 24));
-    view.setUint32(at + 36, row.getUint32(from + 28));
+    view.setFloat64(at, getUint64(row, rowOffset));
+    view.setFloat64(at + 8, getUint64(row, rowOffset + 8));
+    view.setFloat64(at + 16, getUint64(row, rowOffset + 16));
+    view.setUint32(at + 32, row.getUint32(rowOffset + 24));
+    view.setUint32(at + 36, row.getUint32(rowOffset + 28));
     view.setUint32(at + 40, keySlot);
     view.setUint32(at + 44, previous + 1);
-    view.setUint32(at + 48, row.getUint32(from + 32));
-    view.setUint32(at + 52, row.getUint32(from + 36));
-    view.setUint32(at + 56, row.getUint32(from + 40));
+    view.setUint32(at + 48, row.getUint32(rowOffset + 32));
+    view.setUint32(at + 52, row.getUint32(rowOffset + 36));
+    view.setUint32(at + 56, row.getUint32(rowOffset + 40));
     const isStamped = rowBytes === STAMPED_ROW_BYTES;
-    view.setUint32(at + 60, isStamped ? row.getUint32(from + STAMP_AT) : 0);
-    view.setUint32(at + 64, isStamped ? row.getUint32(from + STAMP_AT + 4) : 0);
+    view.setUint32(at + 60, isStamped ? row.getUint32(rowOffset + STAMP_OFFSET) : 0);
+    view.setUint32(at + 64, isStamped ? row.getUint32(rowOffset + STAMP_OFFSET + 4) : 0);
     return slot;
   }
 
   free(slot: number): void {
     const chunk = this.#chunk(slot);
     chunk.setFloat64(offsetOf(slot), this.#firstFree);
-    chunk.setFloat64(offsetOf(slot) + 24, NONE);
+    chunk.setFloat64(offsetOf(slot) + 24, NO_SLOT);
     this.#firstFree = slot;
-    this.#count -= 1;
+    this.#usedSlotCount -= 1;
   }
 
   fieldsOf(slot: number): VersionFields {
@@ -144,7 +149,7 @@ export class VersionTable {
   }
 
   /** The number of puts since the key was created. See {@link VersionFields.version}. */
-  countOf(slot: number): number {
+  putCountOf(slot: number): number {
     return this.#chunk(slot).getFloat64(offsetOf(slot) + 16);
   }
 
@@ -153,7 +158,7 @@ export class VersionTable {
   }
 
   /** Writes the fields that the state hash covers into `hashInput`. */
-  describe(slot: number, hashInput: Float64Array): void {
+  writeHashInput(slot: number, hashInput: Float64Array): void {
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
     hashInput[0] = view.getUint32(at + 60);
@@ -181,16 +186,16 @@ export class VersionTable {
     return view.getUint32(offsetOf(slot) + 48) !== 0 || view.getUint32(offsetOf(slot) + 52) !== 0;
   }
 
-  subOf(slot: number): number {
+  subRevisionOf(slot: number): number {
     return this.#chunk(slot).getUint32(offsetOf(slot) + 56);
   }
 
   /** Sets the version's position within its revision. Call only while a snapshot is being loaded. */
-  setSub(slot: number, sub: number): void {
-    this.#chunk(slot).setUint32(offsetOf(slot) + 56, sub);
+  setSubRevision(slot: number, subRevision: number): void {
+    this.#chunk(slot).setUint32(offsetOf(slot) + 56, subRevision);
   }
 
-  /** The previous version, or {@link NONE} if there is none or it was freed. */
+  /** The previous version, or {@link NO_SLOT} if there is none or it was freed. */
   previousOf(slot: number): number {
     return this.#chunk(slot).getUint32(offsetOf(slot) + 44) - 1;
   }
@@ -209,11 +214,11 @@ export class VersionTable {
   }
 
   #allocateSlot(): number {
-    this.#count += 1;
+    this.#usedSlotCount += 1;
     let slot = this.#firstFree;
-    if (slot === NONE) {
-      slot = this.#slotCount;
-      this.#slotCount += 1;
+    if (slot === NO_SLOT) {
+      slot = this.#createdSlotCount;
+      this.#createdSlotCount += 1;
       if (slot % CHUNK_SLOTS === 0) {
         // `allocateSlab` uses a SharedArrayBuffer in the daemon. V8 does not count that as heap
         // growth, so growing the table triggers no garbage collection.
@@ -222,7 +227,7 @@ export class VersionTable {
     } else {
       this.#firstFree = this.#chunk(slot).getFloat64(offsetOf(slot));
     }
-    this.#chunk(slot).setFloat64(offsetOf(slot) + 24, NONE);
+    this.#chunk(slot).setFloat64(offsetOf(slot) + 24, NO_SLOT);
     return slot;
   }
 

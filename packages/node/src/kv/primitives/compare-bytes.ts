@@ -1,10 +1,10 @@
 /** Beyond this many bytes, `Buffer.compare` is faster than a loop, despite its call overhead. */
-export const LOOP_MAX_BYTES = 48;
+export const COMPARE_LOOP_MAX_BYTES = 48;
 
 /** Same order as `Buffer.compare`, and faster for a typical key. */
 export function compareBytes(one: Uint8Array, other: Uint8Array): number {
   const commonLength = Math.min(one.length, other.length);
-  if (commonLength > LOOP_MAX_BYTES) return Buffer.compare(one, other);
+  if (commonLength > COMPARE_LOOP_MAX_BYTES) return Buffer.compare(one, other);
   for (let at = 0; at < commonLength; at++) {
     const difference = (one[at] ?? 0) - (other[at] ?? 0);
     if (difference !== 0) return difference;

@@ -51,7 +51,7 @@ export function hasFeature({ level }: { readonly level: number }, feature: Featu
 }
 
 /** Converts a store level to the data format number that is shown to operators. */
-export function formatOf(level: number): number {
+export function formatNumberOfLevel(level: number): number {
   return level + 1;
 }
 

@@ -1,6 +1,6 @@
 const LOW_SEED = 0x9e3779b9;
 const HIGH_SEED = 0x85ebca6b;
-const TWO_32: number = 2 ** 32;
+const TWO_POW_32: number = 2 ** 32;
 
 /** The contribution of some elements to a {@link StateHash}. */
 export interface HashSums {
@@ -39,7 +39,7 @@ export class StateHash {
     this.#high = (this.#high - this.#elementHigh) >>> 0;
   }
 
-  /** Computes the contribution of `elements`, to be added with {@link include}. */
+  /** Computes the contribution of `elements`, to be added with {@link addSums}. */
   sumsOf(elements: Iterable<Float64Array>): HashSums {
     let low = 0;
     let high = 0;
@@ -51,19 +51,22 @@ export class StateHash {
     return { low, high };
   }
 
-  include({ low, high }: HashSums): void {
+  addSums({ low, high }: HashSums): void {
     this.#low = (this.#low + low) >>> 0;
     this.#high = (this.#high + high) >>> 0;
   }
 
-  exclude({ low, high }: HashSums): void {
+  subtractSums({ low, high }: HashSums): void {
     this.#low = (this.#low - low) >>> 0;
     this.#high = (this.#high - high) >>> 0;
   }
 
-  /** Hashes the set, together with the state's other fields in `rest`, to 16 hexadecimal digits. */
-  digest(rest: readonly number[]): string {
-    this.#hashElement(this.#low, this.#high, Float64Array.from(rest));
+  /**
+   * Hashes the set, together with the state's other fields in `otherFields`, to 16 hexadecimal
+   * digits.
+   */
+  digest(otherFields: readonly number[]): string {
+    this.#hashElement(this.#low, this.#high, Float64Array.from(otherFields));
     return hex(this.#elementHigh) + hex(this.#elementLow);
   }
 
@@ -76,12 +79,12 @@ export class StateHash {
     let high = highSeed;
     for (let at = 0; at < element.length; at++) {
       const value = element[at] ?? 0;
-      const lower = scramble(value | 0);
-      low = mix(low, lower);
-      high = mix(high, lower);
-      const upper = value < TWO_32 ? 0 : scramble(Math.floor(value / TWO_32));
-      low = mix(low, upper);
-      high = mix(high, upper);
+      const scrambledLowBits = scramble(value | 0);
+      low = mix(low, scrambledLowBits);
+      high = mix(high, scrambledLowBits);
+      const scrambledHighBits = value < TWO_POW_32 ? 0 : scramble(Math.floor(value / TWO_POW_32));
+      low = mix(low, scrambledHighBits);
+      high = mix(high, scrambledHighBits);
     }
     this.#elementLow = low >>> 0;
     this.#elementHigh = high >>> 0;

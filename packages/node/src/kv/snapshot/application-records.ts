@@ -1,6 +1,6 @@
 import type { Clock } from "../../ports/clock.ts";
 import type { BlockBuilder } from "../encoding/block-builder.ts";
-import { APPLICATION_RECORD_BYTES, TAG_APPLICATION } from "../encoding/snapshot-format.ts";
+import { APPLICATION_RECORD_HEADER_BYTES, TAG_APPLICATION } from "../encoding/snapshot-format.ts";
 import { ChunkJoiner } from "./chunk-joiner.ts";
 import type { SavedChunks } from "./saved-chunks.ts";
 
@@ -13,8 +13,8 @@ const EMPTY: Uint8Array = new Uint8Array(0);
 export class ApplicationWriter {
   readonly #chunks: SavedChunks;
   /** The unwritten part of the current chunk. */
-  #rest = EMPTY;
-  #hasBegun = false;
+  #chunkRemainder = EMPTY;
+  #hasStartedFirstChunk = false;
 
   constructor(chunks: SavedChunks) {
     this.#chunks = chunks;
@@ -22,30 +22,30 @@ export class ApplicationWriter {
 
   /** Returns null if data is ready for {@link write}, or else a promise to wait for. */
   fill(clock: Clock): Promise<void> | null {
-    return this.#rest.length > 0 ? null : (this.#chunks.fill?.(clock) ?? null);
+    return this.#chunkRemainder.length > 0 ? null : (this.#chunks.fill?.(clock) ?? null);
   }
 
   /**
-   * Writes the chunks that are ready, until the block has `target` bytes. Returns whether the
+   * Writes the chunks that are ready, until the block has `targetBytes` bytes. Returns whether the
    * application's whole state is now written.
    */
-  write(block: BlockBuilder, target: number): boolean {
-    while (block.bodyBytes < target) {
-      const spaceBytes = target - block.bodyBytes;
-      if (this.#rest.length === 0) {
+  write(block: BlockBuilder, targetBytes: number): boolean {
+    while (block.bodyBytes < targetBytes) {
+      const spaceBytes = targetBytes - block.bodyBytes;
+      if (this.#chunkRemainder.length === 0) {
         const chunk = this.#chunks.take();
         if (chunk === null) break;
-        if (this.#hasBegun) writeRecord(block, EMPTY);
-        this.#hasBegun = true;
-        this.#rest = chunk;
+        if (this.#hasStartedFirstChunk) writeRecord(block, EMPTY);
+        this.#hasStartedFirstChunk = true;
+        this.#chunkRemainder = chunk;
       }
-      writeRecord(block, this.#rest.subarray(0, spaceBytes));
-      this.#rest = this.#rest.subarray(spaceBytes);
+      writeRecord(block, this.#chunkRemainder.subarray(0, spaceBytes));
+      this.#chunkRemainder = this.#chunkRemainder.subarray(spaceBytes);
     }
-    if (this.#rest.length > 0 || !this.#chunks.isEnded) return false;
+    if (this.#chunkRemainder.length > 0 || !this.#chunks.isEnded) return false;
     // Write a record even if the state is empty, so that loading the snapshot still replaces the
     // application's old state.
-    if (!this.#hasBegun) writeRecord(block, EMPTY);
+    if (!this.#hasStartedFirstChunk) writeRecord(block, EMPTY);
     return true;
   }
 
@@ -55,10 +55,10 @@ export class ApplicationWriter {
 }
 
 function writeRecord(block: BlockBuilder, bytes: Uint8Array): void {
-  const at = block.reserve(APPLICATION_RECORD_BYTES + bytes.length);
+  const at = block.reserve(APPLICATION_RECORD_HEADER_BYTES + bytes.length);
   block.view.setUint8(at, TAG_APPLICATION);
   block.view.setUint32(at + 1, bytes.length);
-  block.setBytes(at + APPLICATION_RECORD_BYTES, bytes);
+  block.setBytes(at + APPLICATION_RECORD_HEADER_BYTES, bytes);
 }
 
 /** Joins records into the chunks that the application saved. */

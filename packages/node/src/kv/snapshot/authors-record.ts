@@ -10,7 +10,7 @@ import type { KvState } from "../state/kv-state.ts";
 import { AUTHOR_NUMBER_MAX, STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";
 import { BlockBuilder } from "../encoding/block-builder.ts";
 import type { RecordReader } from "../encoding/record-reader.ts";
-import { damaged } from "../encoding/snapshot-error.ts";
+import { damagedSnapshotError } from "../encoding/snapshot-error.ts";
 import { TAG_AUTHORS } from "../encoding/snapshot-format.ts";
 
 const HEADER_BYTES = 21;
@@ -37,13 +37,13 @@ export function readAuthors(reader: RecordReader, state: KvState): void {
   const [revision, timeMs, count] = [reader.safeInteger(), reader.safeInteger(), reader.u32()];
   const malformed = "its list of authors is malformed";
   if (revision > state.revision || timeMs > STAMP_TIME_MAX_MS || count > AUTHOR_TABLE_CAPACITY) {
-    throw damaged(malformed);
+    throw damagedSnapshotError(malformed);
   }
   state.firstTimed = timeMs === 0 ? null : { revision, timeMs };
   for (let left = count; left > 0; left--) {
     const [author, name] = [reader.u32(), reader.text(reader.u8())];
     const isAscending = author > state.authors.last && author <= AUTHOR_NUMBER_MAX;
-    if (!isAscending || !isAccessName(name)) throw damaged(malformed);
+    if (!isAscending || !isAccessName(name)) throw damagedSnapshotError(malformed);
     state.authors.add(author, name);
   }
 }

@@ -1,9 +1,9 @@
 import { crc32 } from "node:zlib";
 import { RecordReader } from "../encoding/record-reader.ts";
-import { damaged } from "../encoding/snapshot-error.ts";
+import { damagedSnapshotError } from "../encoding/snapshot-error.ts";
 import {
   BLOCK_BODY_MAX_BYTES,
-  BLOCK_HEAD_BYTES,
+  BLOCK_HEADER_BYTES,
   PREAMBLE_BYTES,
 } from "../encoding/snapshot-format.ts";
 
@@ -25,9 +25,9 @@ export class BlockReader {
   #buffer: Uint8Array<ArrayBuffer> = new Uint8Array(4 * 1024);
   #view = new DataView(this.#buffer.buffer);
   /** The part of the buffer that is being filled with the preamble, a block header or a body. */
-  #part: Uint8Array<ArrayBuffer> = this.#buffer.subarray(0, PREAMBLE_BYTES);
+  #currentPart: Uint8Array<ArrayBuffer> = this.#buffer.subarray(0, PREAMBLE_BYTES);
   #filledBytes = 0;
-  #bodyCrc = 0;
+  #expectedBodyCrc = 0;
 
   constructor(handlers: BlockHandlers) {
     this.#handlers = handlers;
@@ -40,15 +40,15 @@ export class BlockReader {
   /** @throws {KvSnapshotError} */
   write(chunk: Uint8Array): void {
     for (let at = 0; at < chunk.length;) {
-      const taken = Math.min(chunk.length - at, this.#part.length - this.#filledBytes);
-      this.#part.set(chunk.subarray(at, at + taken), this.#filledBytes);
-      this.#filledBytes += taken;
-      at += taken;
-      if (this.#filledBytes === this.#part.length) this.#readPart();
+      const copiedBytes = Math.min(chunk.length - at, this.#currentPart.length - this.#filledBytes);
+      this.#currentPart.set(chunk.subarray(at, at + copiedBytes), this.#filledBytes);
+      this.#filledBytes += copiedBytes;
+      at += copiedBytes;
+      if (this.#filledBytes === this.#currentPart.length) this.#handleCompletedPart();
     }
   }
 
-  #readPart(): void {
+  #handleCompletedPart(): void {
     const view = this.#view;
     switch (this.#state) {
       case "preamble":
@@ -58,28 +58,30 @@ export class BlockReader {
         this.#handlers.onBlockHead();
         const bodyBytes = view.getUint32(0);
         if (bodyBytes > BLOCK_BODY_MAX_BYTES) {
-          throw damaged(`a block of ${bodyBytes} bytes is too large`);
+          throw damagedSnapshotError(`a block of ${bodyBytes} bytes is too large`);
         }
-        this.#bodyCrc = view.getUint32(4);
+        this.#expectedBodyCrc = view.getUint32(4);
         if (bodyBytes === 0) break;
-        this.#expect("body", bodyBytes);
+        this.#beginPart("body", bodyBytes);
         return;
       }
       case "body":
-        if (crc32(this.#part) !== this.#bodyCrc) throw damaged("a block fails its checksum");
-        this.#handlers.onRecords(new RecordReader(this.#part));
+        if (crc32(this.#currentPart) !== this.#expectedBodyCrc) {
+          throw damagedSnapshotError("a block fails its checksum");
+        }
+        this.#handlers.onRecords(new RecordReader(this.#currentPart));
         break;
     }
-    this.#expect("blockHead", BLOCK_HEAD_BYTES);
+    this.#beginPart("blockHead", BLOCK_HEADER_BYTES);
   }
 
-  #expect(state: ReadState, sizeBytes: number): void {
+  #beginPart(state: ReadState, sizeBytes: number): void {
     this.#state = state;
     this.#filledBytes = 0;
     if (sizeBytes > this.#buffer.length) {
       this.#buffer = new Uint8Array(Math.max(sizeBytes, this.#buffer.length * 2));
       this.#view = new DataView(this.#buffer.buffer);
     }
-    this.#part = this.#buffer.subarray(0, sizeBytes);
+    this.#currentPart = this.#buffer.subarray(0, sizeBytes);
   }
 }

@@ -6,10 +6,10 @@
  */
 import { setSafeInteger } from "../encoding/integers.ts";
 import type { DeletedSpan } from "../mvcc/compacted-deletes.ts";
-import { CompactedDeletes, SPAN_KEY_BYTES, SPANS_MAX } from "../mvcc/compacted-deletes.ts";
+import { CompactedDeletes, SPAN_KEY_MAX_BYTES, SPANS_MAX } from "../mvcc/compacted-deletes.ts";
 import type { BlockBuilder } from "../encoding/block-builder.ts";
 import type { RecordReader } from "../encoding/record-reader.ts";
-import { damaged } from "../encoding/snapshot-error.ts";
+import { damagedSnapshotError } from "../encoding/snapshot-error.ts";
 import { TAG_COMPACTED_DELETES } from "../encoding/snapshot-format.ts";
 
 export function writeDeletes(block: BlockBuilder, { since, spans }: CompactedDeletes): void {
@@ -32,15 +32,15 @@ export function readDeletes(reader: RecordReader, compactRevision: number): Comp
   const since = reader.safeInteger() - 1;
   const count = reader.u32();
   const malformed = "its summary of compacted deletes is malformed";
-  if (since >= compactRevision || count > SPANS_MAX) throw damaged(malformed);
+  if (since >= compactRevision || count > SPANS_MAX) throw damagedSnapshotError(malformed);
   const spans: DeletedSpan[] = [];
   while (spans.length < count) {
     const [revision, subPlusOne] = [reader.safeInteger(), reader.u32()];
     const [firstBytes, lastBytes] = [reader.u8(), reader.u8()];
     const [first, last] = [reader.text(firstBytes), reader.text(lastBytes)];
     const isSorted = (spans.at(-1)?.last ?? "") < first && first <= last;
-    const isShort = Math.max(firstBytes, lastBytes) <= SPAN_KEY_BYTES;
-    if (!isSorted || !isShort || revision >= compactRevision) throw damaged(malformed);
+    const isShort = Math.max(firstBytes, lastBytes) <= SPAN_KEY_MAX_BYTES;
+    if (!isSorted || !isShort || revision >= compactRevision) throw damagedSnapshotError(malformed);
     spans.push({ first, last, revision, sub: subPlusOne === 0 ? null : subPlusOne - 1 });
   }
   return new CompactedDeletes(since, spans);

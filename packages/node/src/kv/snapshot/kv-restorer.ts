@@ -1,13 +1,13 @@
 import { crc32 } from "node:zlib";
 import { EPOCHS_MAX, SequenceMap } from "@quorate/wire";
-import { formatOf, hasFeature, NEWEST_LEVEL } from "../primitives/features.ts";
+import { formatNumberOfLevel, hasFeature, NEWEST_LEVEL } from "../primitives/features.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Chunks, StateRestorer } from "../../ports/state-machine.ts";
 import { readRecords } from "../access/access-codec.ts";
 import { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
 import { NO_OWNER } from "../access/rights.ts";
-import { isKeySize, isValueSize } from "../commands/kv-command.ts";
+import { isValidKeySize, isValidValueSize } from "../commands/kv-command.ts";
 import type { ChangeResult } from "../commands/kv-result.ts";
 import type { StoreLevel } from "../primitives/features.ts";
 import { KvState } from "../state/kv-state.ts";
@@ -18,7 +18,7 @@ import { BlockReader } from "./block-reader.ts";
 import { readDeletes } from "./deletes-record.ts";
 import type { RecordReader } from "../encoding/record-reader.ts";
 import { decodeResponse } from "../state/session-table.ts";
-import { damaged, KvSnapshotError } from "../encoding/snapshot-error.ts";
+import { damagedSnapshotError, KvSnapshotError } from "../encoding/snapshot-error.ts";
 import {
   MAGIC,
   STAMPED_ROW_BYTES,
@@ -47,7 +47,7 @@ import type { VersionRestorer } from "../mvcc/version-restorer.ts";
  * The most keys for which space is preallocated. The count comes from the snapshot's header, which
  * may be damaged.
  */
-const RESERVED_KEYS_MAX = 4 * 1024 * 1024;
+const PREALLOCATED_KEYS_MAX = 4 * 1024 * 1024;
 
 type OnLoaded = (state: KvState, hasApplication: boolean) => void;
 
@@ -85,7 +85,7 @@ export class KvRestorer implements StateRestorer {
   readonly #blocks = new BlockReader({
     onPreamble: (view) => (this.#state.level = readLevel(view)),
     onBlockHead: () => {
-      if (this.#summary !== null) throw damaged("bytes follow the trailer");
+      if (this.#summary !== null) throw damagedSnapshotError("bytes follow the trailer");
     },
     onRecords: (reader) => this.#readRecords(reader),
   });
@@ -164,10 +164,12 @@ export class KvRestorer implements StateRestorer {
 
   #readRecords(reader: RecordReader): void {
     while (!reader.isAtEnd) {
-      if (this.#summary !== null) throw damaged("records follow the trailer");
+      if (this.#summary !== null) throw damagedSnapshotError("records follow the trailer");
       const tag = reader.u8();
       const check = this.#versionCheck;
-      if ((tag === TAG_HEADER) !== (check === null)) throw damaged("the header is not first");
+      if ((tag === TAG_HEADER) !== (check === null)) {
+        throw damagedSnapshotError("the header is not first");
+      }
       if (check === null) {
         this.#readHeader(reader);
         continue;
@@ -189,18 +191,22 @@ export class KvRestorer implements StateRestorer {
           this.#readAccess(reader);
           break;
         case TAG_ETCD_API:
-          if (!hasFeature(this.#state, "etcdApi")) throw damaged("its format lacks etcd's API");
+          if (!hasFeature(this.#state, "etcdApi")) {
+            throw damagedSnapshotError("its format lacks etcd's API");
+          }
           this.#state.servesEtcd = true;
           break;
         case TAG_COMPACTED_DELETES:
-          this.#readDeletes(reader);
+          this.#readCompactedDeletes(reader);
           break;
         case TAG_AUTHORS:
-          if (!hasFeature(this.#state, "stamps")) throw damaged("its format has no authors");
+          if (!hasFeature(this.#state, "stamps")) {
+            throw damagedSnapshotError("its format has no authors");
+          }
           readAuthors(reader, this.#state);
           break;
         case TAG_REPLY:
-          this.#readReply(reader);
+          this.#readApplicationReply(reader);
           break;
         case TAG_SESSION:
           this.#readSession(reader);
@@ -212,7 +218,7 @@ export class KvRestorer implements StateRestorer {
           this.#readTrailer(reader, check);
           break;
         default:
-          throw damaged(`record type ${tag} is unknown`);
+          throw damagedSnapshotError(`record type ${tag} is unknown`);
       }
     }
   }
@@ -227,9 +233,11 @@ export class KvRestorer implements StateRestorer {
     // key.
     const compactRevision = hasMvcc ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
     if (compactRevision > revision) {
-      throw damaged("it was compacted at a later revision than its own");
+      throw damagedSnapshotError("it was compacted at a later revision than its own");
     }
-    const keys = hasMvcc ? Math.min(reader.safeInteger(), RESERVED_KEYS_MAX) : 0;
+    const preallocatedKeyCount = hasMvcc
+      ? Math.min(reader.safeInteger(), PREALLOCATED_KEYS_MAX)
+      : 0;
     // A store that serves etcd's API starts at revision 1, so that revision may have no change.
     const initialRevision = hasFeature(this.#state, "etcdApi") ? 1 : 0;
     const firstRevision = Math.max(compactRevision, Math.min(initialRevision, revision));
@@ -237,26 +245,30 @@ export class KvRestorer implements StateRestorer {
     const { versions, hash } = this.#state;
     versions.compact(compactRevision);
     this.#versionCheck = new VersionCheck(hash, span);
-    if (this.#onLoaded !== null) this.#versionRestorer = versions.beginRestore(span, keys);
+    if (this.#onLoaded !== null) {
+      this.#versionRestorer = versions.beginRestore(span, preallocatedKeyCount);
+    }
   }
 
   #readKey(reader: RecordReader, check: VersionCheck): void {
-    if (hasFeature(this.#state, "mvcc")) throw damaged("a key has the layout of an older format");
+    if (hasFeature(this.#state, "mvcc")) {
+      throw damagedSnapshotError("a key has the layout of an older format");
+    }
     const version = readSingleVersion(reader);
     check.addSingle(version);
-    this.#versionRestorer?.addOnly(version);
+    this.#versionRestorer?.addSingleVersionKey(version);
   }
 
   #readVersions(reader: RecordReader, check: VersionCheck): void {
-    if (!hasFeature(this.#state, "mvcc")) throw damaged("its format has no versions");
+    if (!hasFeature(this.#state, "mvcc")) throw damagedSnapshotError("its format has no versions");
     const count = reader.u32();
     const pairsBytes = reader.u32();
     const rowBytes = hasFeature(this.#state, "stamps") ? STAMPED_ROW_BYTES : VERSION_ROW_BYTES;
     const rowsAt = reader.skip(count * rowBytes);
     const at = reader.skip(pairsBytes);
-    const run = { ...reader.block, count, rowsAt, rowBytes, at, end: at + pairsBytes };
-    const startsKey = check.add(run);
-    this.#versionRestorer?.add(run, startsKey);
+    const batch = { ...reader.block, count, rowsAt, rowBytes, at, end: at + pairsBytes };
+    const isFirstOfKey = check.add(batch);
+    this.#versionRestorer?.add(batch, isFirstOfKey);
   }
 
   #readApplication(reader: RecordReader): void {
@@ -273,7 +285,9 @@ export class KvRestorer implements StateRestorer {
     const { epochs } = this.#state;
     const number = reader.safeInteger();
     const isNext = number === (epochs.at(-1)?.number ?? number - 1) + 1;
-    if (!isNext || epochs.length >= EPOCHS_MAX) throw damaged("its epochs are out of order");
+    if (!isNext || epochs.length >= EPOCHS_MAX) {
+      throw damagedSnapshotError("its epochs are out of order");
+    }
     const epoch = { number, id: reader.safeInteger(), revision: reader.safeInteger() };
     this.#state.epochs = [...epochs, epoch];
   }
@@ -281,12 +295,14 @@ export class KvRestorer implements StateRestorer {
   #readAccess(reader: RecordReader): void {
     // Store levels below 5 have no users or roles, so their state hash would not cover this record.
     // Reject it, because it could not be verified.
-    if (!hasFeature(this.#state, "access")) throw damaged("its format has no users");
+    if (!hasFeature(this.#state, "access")) throw damagedSnapshotError("its format has no users");
     this.#state.access = new AccessState(readRecords(reader));
   }
 
-  #readDeletes(reader: RecordReader): void {
-    if (!hasFeature(this.#state, "compactedDeletes")) throw damaged("its format has no deletes");
+  #readCompactedDeletes(reader: RecordReader): void {
+    if (!hasFeature(this.#state, "compactedDeletes")) {
+      throw damagedSnapshotError("its format has no deletes");
+    }
     const { versions } = this.#state;
     versions.compactedDeletes = readDeletes(reader, versions.compactRevision);
   }
@@ -299,16 +315,22 @@ export class KvRestorer implements StateRestorer {
     const id = leaseIdOf({ leaseHigh: reader.u32(), leaseLow: reader.u32() });
     const [ttlMs, endsAtMs] = [reader.safeInteger(), reader.safeInteger()];
     if (id === null || this.#state.leases.find(id) !== null) {
-      throw damaged("a lease id is zero or appears twice");
+      throw damagedSnapshotError("a lease id is zero or appears twice");
     }
     this.#state.leases.add({ id, ttlMs, endsAtMs, owner: this.#readOwner(reader) });
   }
 
-  #readReply(reader: RecordReader): void {
-    if (!hasFeature(this.#state, "commandSessions")) throw damaged("its format has no replies");
+  #readApplicationReply(reader: RecordReader): void {
+    if (!hasFeature(this.#state, "commandSessions")) {
+      throw damagedSnapshotError("its format has no replies");
+    }
     const [index, reply] = [reader.safeInteger(), reader.bytes(reader.u32())];
-    if (index > this.#state.appliedIndex) throw damaged("it has a reply to a later command");
-    if (this.#onLoaded !== null) this.#state.sessions.replies.add(index, new Uint8Array(reply));
+    if (index > this.#state.appliedIndex) {
+      throw damagedSnapshotError("it has a reply to a later command");
+    }
+    if (this.#onLoaded !== null) {
+      this.#state.sessions.applicationReplies.add(index, new Uint8Array(reply));
+    }
   }
 
   #readSession(reader: RecordReader): void {
@@ -330,18 +352,18 @@ export class KvRestorer implements StateRestorer {
         index: reader.safeInteger(),
         term: reader.safeInteger(),
       });
-      if (response === null) throw damaged("a session has an invalid response");
+      if (response === null) throw damagedSnapshotError("a session has an invalid response");
       session.responses.set(serial, response);
     }
     // Reject a session whose last activity is after the applied index. The snapshot writer takes
     // such an index to mean that the session changed after writing began. So the next snapshot
     // would omit this session.
     if (session.lastActiveIndex > this.#state.appliedIndex) {
-      throw damaged("a session was active after the last applied command");
+      throw damagedSnapshotError("a session was active after the last applied command");
     }
     const owner = this.#readOwner(reader);
     if (!this.#state.sessions.restore({ ...session, owner })) {
-      throw damaged("a session appears twice");
+      throw damagedSnapshotError("a session appears twice");
     }
   }
 
@@ -352,12 +374,14 @@ export class KvRestorer implements StateRestorer {
     const { sessions } = this.#state;
     const totals = check.finish();
     if (keyCount !== totals.keyCount) {
-      throw damaged(`it has ${totals.keyCount} keys instead of ${keyCount}`);
+      throw damagedSnapshotError(`it has ${totals.keyCount} keys instead of ${keyCount}`);
     }
     if (sessionCount !== sessions.count) {
-      throw damaged(`it has ${sessions.count} sessions instead of ${sessionCount}`);
+      throw damagedSnapshotError(`it has ${sessions.count} sessions instead of ${sessionCount}`);
     }
-    if (digest !== this.#state.digest()) throw damaged("the state hash does not match");
+    if (digest !== this.#state.digest()) {
+      throw damagedSnapshotError("the state hash does not match");
+    }
     sessions.finishRestore();
     this.#versionRestorer?.finish(totals);
     this.#state.finishRestore(totals);
@@ -367,17 +391,26 @@ export class KvRestorer implements StateRestorer {
 
 function readSingleVersion(reader: RecordReader): SingleVersion {
   const [keyBytes, valueBytes] = [reader.u16(), reader.u32()];
-  if (!isKeySize(keyBytes) || !isValueSize(valueBytes)) {
-    throw damaged("a key or value has an invalid size");
+  if (!isValidKeySize(keyBytes) || !isValidValueSize(valueBytes)) {
+    throw damagedSnapshotError("a key or value has an invalid size");
   }
-  const numbers = {
+  const revisionFields = {
     createRevision: reader.safeInteger(),
     modRevision: reader.safeInteger(),
     version: reader.safeInteger(),
   };
   const [key, value] = [reader.bytes(keyBytes), reader.bytes(valueBytes)];
   const hashes = { valueCrc: crc32(value), keyDigest: digestOf(key) };
-  return { key, value, ...numbers, ...hashes, ...NO_STAMP, leaseHigh: 0, leaseLow: 0, sub: 0 };
+  return {
+    key,
+    value,
+    ...revisionFields,
+    ...hashes,
+    ...NO_STAMP,
+    leaseHigh: 0,
+    leaseLow: 0,
+    sub: 0,
+  };
 }
 
 function readLevel(view: DataView): StoreLevel {
@@ -386,7 +419,7 @@ function readLevel(view: DataView): StoreLevel {
   }
   const version = view.getUint32(4);
   for (let level = 1; level <= NEWEST_LEVEL; level++) {
-    if (version === formatOf(level)) return level as StoreLevel;
+    if (version === formatNumberOfLevel(level)) return level as StoreLevel;
   }
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }

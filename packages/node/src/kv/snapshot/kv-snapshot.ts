@@ -1,5 +1,5 @@
 import type { Epoch, LogIndex } from "@quorate/wire";
-import { formatOf, hasFeature } from "../primitives/features.ts";
+import { formatNumberOfLevel, hasFeature } from "../primitives/features.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import type { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
@@ -28,7 +28,7 @@ import {
   REPLY_RECORD_BYTES,
   RESPONSE_BYTES,
   SESSION_RECORD_BYTES,
-  STAMP_AT,
+  STAMP_OFFSET,
   STAMPED_ROW_BYTES,
   TAG_ACCESS,
   TAG_EPOCH,
@@ -47,7 +47,7 @@ import {
 import { PAIR_HEADER_BYTES, storedPairBytes } from "../memory/value-slabs.ts";
 import type { RevisionPoint } from "../mvcc/version-store.ts";
 import type { VersionFields } from "../mvcc/version-table.ts";
-import { NONE } from "../mvcc/version-table.ts";
+import { NO_SLOT } from "../mvcc/version-table.ts";
 
 /** Maximum number of keys that one read scans, including those that it skips. */
 const KEYS_PER_READ_MAX = 16 * 1024;
@@ -71,7 +71,7 @@ export class KvSnapshot implements StateSnapshot {
    * calls that version the store's level.
    */
   readonly #isLevel1: boolean;
-  readonly #format: number;
+  readonly #formatVersion: number;
   /** The random ids that successive leaders have committed, by which clients detect a restore. */
   readonly #epochs: readonly Epoch[];
   /** Users and roles. Null below store level 5. */
@@ -93,9 +93,9 @@ export class KvSnapshot implements StateSnapshot {
   readonly #sessionCount: number;
   readonly #sessions: Iterator<Session>;
   /** The application's cached replies that are still to be written, newest first. */
-  readonly #replies: (readonly [LogIndex, Uint8Array])[];
+  readonly #unwrittenReplies: (readonly [LogIndex, Uint8Array])[];
   readonly #leases: readonly OwnedLease[];
-  #nextLease = 0;
+  #nextLeaseIndex = 0;
   /** Sessions that were last active before this index are already written. */
   #sessionsWrittenBeforeIndex = 0;
   /** The ids of the written sessions whose `lastActiveIndex` equals `#sessionsWrittenBeforeIndex`. */
@@ -116,7 +116,7 @@ export class KvSnapshot implements StateSnapshot {
    */
   #block: BlockBuilder | null = null;
   readonly #sessionPreimages: Uint8Array[] = [];
-  #nextPreimage = 0;
+  #nextPreimageIndex = 0;
   readonly #onEnd: () => void;
   readonly #beforeSessionChange = (session: Session): void => this.#savePreimage(session);
 
@@ -136,7 +136,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#snapshotPoint = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
     this.#isLevel1 = !hasFeature(state, "mvcc");
-    this.#format = formatOf(level);
+    this.#formatVersion = formatNumberOfLevel(level);
     this.#access = hasFeature(state, "access") ? state.access : null;
     this.#epochs = state.epochs;
     this.#servesEtcd = state.servesEtcd;
@@ -154,7 +154,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#onEnd = onEnd;
     this.#appliedIndex = appliedIndex;
     this.#sessionCount = sessions.count;
-    this.#replies = sessions.replies.list().toReversed();
+    this.#unwrittenReplies = sessions.applicationReplies.list().toReversed();
     this.#sessions = sessions.byActivity();
     this.#leases = leases.copy();
     this.#application = application === null ? null : new ApplicationWriter(application);
@@ -165,7 +165,7 @@ export class KvSnapshot implements StateSnapshot {
   read(maxBytes: number): Uint8Array | null {
     if (this.#stage === "ended") return null;
     const targetBytes = Math.max(1, Math.min(maxBytes, BLOCK_TARGET_MAX_BYTES));
-    if (this.#stage === "preamble") return this.#begin();
+    if (this.#stage === "preamble") return this.#writePreamble();
     this.#block ??= new BlockBuilder(Math.min(targetBytes, FIRST_BLOCK_BYTES));
     const block = this.#block;
     block.begin(0);
@@ -194,18 +194,18 @@ export class KvSnapshot implements StateSnapshot {
     sessions.beforeChange = sessions.beforeChange.filter(
       (listener) => listener !== this.#beforeSessionChange,
     );
-    this.#replies.length = 0;
+    this.#unwrittenReplies.length = 0;
     this.#sessionPreimages.length = 0;
     this.#application?.release();
     this.#onEnd();
   }
 
-  #begin(): Uint8Array {
+  #writePreamble(): Uint8Array {
     const headerBytes = 1 + this.#header.length * 8;
     const block = new BlockBuilder(PREAMBLE_BYTES + headerBytes);
     block.begin(PREAMBLE_BYTES);
     block.view.setUint32(0, MAGIC);
-    block.view.setUint32(4, this.#format);
+    block.view.setUint32(4, this.#formatVersion);
     const at = block.reserve(headerBytes);
     block.view.setUint8(at, TAG_HEADER);
     for (const [field, value] of this.#header.entries()) {
@@ -223,18 +223,25 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   #writePreimages(block: BlockBuilder, targetBytes: number): void {
-    while (block.bodyBytes < targetBytes && this.#nextPreimage < this.#sessionPreimages.length) {
-      const record = this.#sessionPreimages[this.#nextPreimage];
+    while (
+      block.bodyBytes < targetBytes &&
+      this.#nextPreimageIndex < this.#sessionPreimages.length
+    ) {
+      const record = this.#sessionPreimages[this.#nextPreimageIndex];
       if (record !== undefined) block.append(record);
-      this.#nextPreimage += 1;
+      this.#nextPreimageIndex += 1;
     }
-    if (this.#nextPreimage < this.#sessionPreimages.length) return;
+    if (this.#nextPreimageIndex < this.#sessionPreimages.length) return;
     this.#sessionPreimages.length = 0;
-    this.#nextPreimage = 0;
+    this.#nextPreimageIndex = 0;
   }
 
   #writeLeases(block: BlockBuilder, targetBytes: number): void {
-    for (let lease; (lease = this.#leases[this.#nextLease]) !== undefined; this.#nextLease++) {
+    for (
+      let lease;
+      (lease = this.#leases[this.#nextLeaseIndex]) !== undefined;
+      this.#nextLeaseIndex++
+    ) {
       if (block.bodyBytes >= targetBytes) return;
       writeLease(block, lease);
       this.#writeOwner(block, lease.owner);
@@ -244,7 +251,7 @@ export class KvSnapshot implements StateSnapshot {
 
   #writeSessions(block: BlockBuilder, targetBytes: number): void {
     while (block.bodyBytes < targetBytes) {
-      const reply = this.#replies.pop();
+      const reply = this.#unwrittenReplies.pop();
       if (reply !== undefined) {
         writeReply(block, ...reply);
         continue;
@@ -277,7 +284,7 @@ export class KvSnapshot implements StateSnapshot {
     const blockVersions = this.#blockVersions;
     blockVersions.length = 0;
     this.#collectVersions(targetBytes - block.bodyBytes);
-    if (this.#isLevel1) for (const version of blockVersions) this.#writeKey(block, version);
+    if (this.#isLevel1) for (const version of blockVersions) this.#writeLevel1Key(block, version);
     else if (blockVersions.length > 0) this.#writeVersions(block, blockVersions);
     const isEnd = this.#nextKey === null && this.#keyVersions.length === 0;
     if (isEnd && this.#sessionPreimages.length === 0) this.#stage = "application";
@@ -286,21 +293,22 @@ export class KvSnapshot implements StateSnapshot {
   /** Collects about `bytes` of the next versions. */
   #collectVersions(bytes: number): void {
     const { versions } = this.#state;
-    let bytesLeft = this.#takeKeyVersions(bytes);
+    let bytesLeft = this.#moveKeyVersionsToBlock(bytes);
     const from = this.#nextKey;
     if (from === null) return;
     this.#nextKey = null;
     let scanned = 0;
-    let last = NONE;
+    let lastScannedVersion = NO_SLOT;
     versions.visitFrom(from, (slot) => {
       if (bytesLeft <= 0 || scanned >= KEYS_PER_READ_MAX) {
-        this.#nextKey = last === NONE ? from : keyAfter(versions.keyOf(last));
+        this.#nextKey =
+          lastScannedVersion === NO_SLOT ? from : keyAfter(versions.keyOf(lastScannedVersion));
         return false;
       }
       scanned += 1;
-      last = versions.newestOf(slot);
+      lastScannedVersion = versions.newestOf(slot);
       this.#findVersions(slot);
-      bytesLeft = this.#takeKeyVersions(bytesLeft);
+      bytesLeft = this.#moveKeyVersionsToBlock(bytesLeft);
       return true;
     });
   }
@@ -309,7 +317,7 @@ export class KvSnapshot implements StateSnapshot {
    * Moves versions of the current key into the block, up to a budget of `bytes`. Returns the
    * remaining budget.
    */
-  #takeKeyVersions(bytes: number): number {
+  #moveKeyVersionsToBlock(bytes: number): number {
     let bytesLeft = bytes;
     while (bytesLeft > 0) {
       const version = this.#keyVersions.pop();
@@ -334,11 +342,11 @@ export class KvSnapshot implements StateSnapshot {
     found.length = 0;
     if (this.#isLevel1) {
       const version = versions.versionAt(slot, this.#snapshotPoint);
-      if (version !== NONE) found.push(version);
+      if (version !== NO_SLOT) found.push(version);
       return;
     }
     let oldestRevision = Infinity;
-    for (let at = versions.newestOf(slot); at !== NONE; at = versions.olderOf(at)) {
+    for (let at = versions.newestOf(slot); at !== NO_SLOT; at = versions.olderOf(at)) {
       const modRevision = versions.modRevisionOf(at);
       if (modRevision > revision) continue;
       if (modRevision >= this.#compactRevision) {
@@ -348,14 +356,16 @@ export class KvSnapshot implements StateSnapshot {
         oldestRevision = modRevision;
         continue;
       }
-      if (this.#compactedDeletes !== null) versions.summarize(at, this.#compactedDeletes);
+      if (this.#compactedDeletes !== null) {
+        versions.addDeletionToSummary(at, this.#compactedDeletes);
+      }
       // Of the earlier versions, only the one that is current at the compaction point is readable.
       if (oldestRevision > this.#compactRevision && !versions.isDeletion(at)) found.push(at);
       break;
     }
   }
 
-  #writeKey(block: BlockBuilder, version: number): void {
+  #writeLevel1Key(block: BlockBuilder, version: number): void {
     const { versions } = this.#state;
     const fields = versions.fieldsOf(version);
     const pair = versions.pairOf(version);
@@ -365,7 +375,7 @@ export class KvSnapshot implements StateSnapshot {
     view.setUint8(at, TAG_KEY);
     view.setUint16(at + 1, keyBytes);
     view.setUint32(at + 3, pair.length - keyBytes);
-    writeNumbers(view, at + 7, fields);
+    writeRevisionsAndVersion(view, at + 7, fields);
     block.setBytes(at + KEY_RECORD_BYTES, pair);
   }
 
@@ -382,7 +392,7 @@ export class KvSnapshot implements StateSnapshot {
     let rowAt = at + VERSIONS_RECORD_BYTES;
     let pairAt = rowAt + rowsBytes;
     for (const version of blockVersions) {
-      writeRow(view, rowAt, versions.fieldsOf(version), this.#rowBytes);
+      writeVersionRow(view, rowAt, versions.fieldsOf(version), this.#rowBytes);
       rowAt += this.#rowBytes;
       const pair = versions.pairOf(version);
       const keyBytes = versions.keyBytesOf(version);
@@ -420,22 +430,27 @@ export class KvSnapshot implements StateSnapshot {
   }
 }
 
-function writeNumbers(view: DataView, at: number, fields: VersionFields): void {
+function writeRevisionsAndVersion(view: DataView, at: number, fields: VersionFields): void {
   setSafeInteger(view, at, fields.createRevision);
   setSafeInteger(view, at + 8, fields.modRevision);
   setSafeInteger(view, at + 16, fields.version);
 }
 
-function writeRow(view: DataView, at: number, fields: VersionFields, rowBytes: number): void {
-  writeNumbers(view, at, fields);
+function writeVersionRow(
+  view: DataView,
+  at: number,
+  fields: VersionFields,
+  rowBytes: number,
+): void {
+  writeRevisionsAndVersion(view, at, fields);
   view.setUint32(at + 24, fields.valueCrc);
   view.setUint32(at + 28, fields.keyDigest);
   view.setUint32(at + 32, fields.leaseHigh);
   view.setUint32(at + 36, fields.leaseLow);
   view.setUint32(at + 40, fields.sub);
   if (rowBytes < STAMPED_ROW_BYTES) return;
-  view.setUint32(at + STAMP_AT, fields.stampHigh);
-  view.setUint32(at + STAMP_AT + 4, fields.stampLow);
+  view.setUint32(at + STAMP_OFFSET, fields.stampHigh);
+  view.setUint32(at + STAMP_OFFSET + 4, fields.stampLow);
 }
 
 function writeEpoch(block: BlockBuilder, { number, id, revision }: Epoch): void {

@@ -26,7 +26,7 @@ const TOO_MANY_LEASED_KEYS: StoreRefusal = {
  * Cached results of {@link coversAllLeases}, valid while the store's change log still ends at
  * position `changeLogEnd`.
  */
-const ALL_LEASES_CACHE = new WeakMap<
+const LEASE_COVERAGE_CACHE = new WeakMap<
   LeaseState["leases"],
   { readonly changeLogEnd: number; readonly isCoveredByRangeSet: WeakMap<RangeSet, boolean> }
 >();
@@ -76,13 +76,13 @@ function checkLeasedKeyLimit(
   permissions: readonly RequiredPermission[],
 ): StoreRefusal | null {
   const leaseIds = new Set<LeaseId>();
-  let keys = 0;
+  let leasedKeyCount = 0;
   for (const permission of permissions) {
     if (permission.kind !== "writeLease" || leaseIds.has(permission.leaseId)) continue;
     leaseIds.add(permission.leaseId);
-    keys += leases.keysOf(permission.leaseId).size;
+    leasedKeyCount += leases.keysOf(permission.leaseId).size;
   }
-  if (keys <= LIMITS.scannedKeys.value) return null;
+  if (leasedKeyCount <= LIMITS.scannedKeys.value) return null;
   const message = `the leases of one request can have at most ${LIMITS.scannedKeys.value} keys: split the request`;
   return { code: "tooLarge", reason: "leaseFull", message };
 }
@@ -126,30 +126,34 @@ function mayWriteLease(state: LeaseState, rights: Rights, id: LeaseId): boolean 
   return owner === NO_OWNER || owner === rights.owner;
 }
 
-function coversLease({ leases, versions }: LeaseState, keys: RangeSet, id: LeaseId): boolean {
-  if (keys.coversAll) return true;
-  return leases.everyKey(id, keys, (slot) => {
+function coversLease(
+  { leases, versions }: LeaseState,
+  permittedKeys: RangeSet,
+  id: LeaseId,
+): boolean {
+  if (permittedKeys.coversAll) return true;
+  return leases.everyKey(id, permittedKeys, (slot) => {
     versions.work += KEY_CHECK_WORK;
-    return keys.has(versions.keyOf(versions.newestOf(slot)));
+    return permittedKeys.has(versions.keyOf(versions.newestOf(slot)));
   });
 }
 
 /**
- * Whether `keys` includes every key of every lease. The result is cached, because each request is
- * authorized twice, and clients may retry it. The cache stays valid until the next write, since
- * only writes attach or detach keys.
+ * Whether `permittedKeys` includes every key of every lease. The result is cached, because each
+ * request is authorized twice, and clients may retry it. The cache stays valid until the next
+ * write, since only writes attach or detach keys.
  */
-function coversAllLeases(state: LeaseState, keys: RangeSet): boolean {
+function coversAllLeases(state: LeaseState, permittedKeys: RangeSet): boolean {
   const { end } = state.versions.changes;
-  let cache = ALL_LEASES_CACHE.get(state.leases);
+  let cache = LEASE_COVERAGE_CACHE.get(state.leases);
   if (cache?.changeLogEnd !== end) {
     cache = { changeLogEnd: end, isCoveredByRangeSet: new WeakMap() };
-    ALL_LEASES_CACHE.set(state.leases, cache);
+    LEASE_COVERAGE_CACHE.set(state.leases, cache);
   }
   const isCovered =
-    cache.isCoveredByRangeSet.get(keys) ??
-    state.leases.ids().every((id) => coversLease(state, keys, id));
-  cache.isCoveredByRangeSet.set(keys, isCovered);
+    cache.isCoveredByRangeSet.get(permittedKeys) ??
+    state.leases.ids().every((id) => coversLease(state, permittedKeys, id));
+  cache.isCoveredByRangeSet.set(permittedKeys, isCovered);
   return isCovered;
 }
 

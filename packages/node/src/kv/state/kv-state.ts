@@ -14,15 +14,15 @@ import { authorOf, packStamp, timeOf } from "../primitives/stamp.ts";
 import { SessionTable } from "./session-table.ts";
 import { StateHash } from "../primitives/state-hash.ts";
 import type { VersionTotals } from "../mvcc/version-check.ts";
-import type { Change, RevisionPoint } from "../mvcc/version-store.ts";
+import type { PutMetadata, RevisionPoint } from "../mvcc/version-store.ts";
 import { VersionStore } from "../mvcc/version-store.ts";
-import { NONE } from "../mvcc/version-table.ts";
+import { NO_SLOT } from "../mvcc/version-table.ts";
 
 /**
  * The CPU cost of removing a lease, in work units (ports/work.ts). It is charged once for the
  * lease, and once for each of its keys.
  */
-const LEASE_WORK = 30;
+const LEASE_REMOVAL_WORK = 30;
 
 /** The store was at this revision at this wall-clock time. */
 export interface TimedRevision {
@@ -39,7 +39,7 @@ export class KvState {
   readonly versions: VersionStore = new VersionStore(this.hash);
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
-  readonly pace: Pacer = new Pacer(this.versions);
+  readonly pacer: Pacer = new Pacer(this.versions);
   /** The cluster's data format version, which determines the features that the store supports. */
   level: StoreLevel = 1;
   /**
@@ -81,14 +81,14 @@ export class KvState {
 
   /**
    * Sets the time to record with an entry's writes. Call it before the writes. They have no author
-   * until {@link stampUser} is called.
+   * until {@link setWriteAuthor} is called.
    */
   stampTime(timeMs = 0): void {
     if (hasFeature(this, "stamps")) this.versions.stamp = packStamp(timeMs, NO_AUTHOR);
   }
 
   /** Sets the author to record with a client's writes. Call it before the writes. */
-  stampUser(rights: Rights | null): void {
+  setWriteAuthor(rights: Rights | null): void {
     if (!hasFeature(this, "stamps")) return;
     const { versions } = this;
     const author = rights === null ? NO_AUTHOR : this.authors.numberOf(rights, this.access);
@@ -107,12 +107,12 @@ export class KvState {
     const digestsBefore = { whole: this.digest(), current: this.digest("current") };
     this.#staged = { writes, digestsBefore };
     this.versions.hideWrites();
-    this.leases.shownKeys = new Map();
+    this.leases.keysBeforePendingWrite = new Map();
   }
 
   /** Continues the staged writes for about `work` work units. Returns whether any are left. */
   advance(work: number): boolean {
-    return this.#staged !== null && this.pace.run(this.#staged.writes, work).done !== true;
+    return this.#staged !== null && this.pacer.run(this.#staged.writes, work).done !== true;
   }
 
   /**
@@ -120,11 +120,11 @@ export class KvState {
    * increments the revision.
    */
   write(writes: Steps): void {
-    this.pace.run(this.#staged?.writes ?? writes, Infinity);
+    this.pacer.run(this.#staged?.writes ?? writes, Infinity);
     if (this.#staged === null) return;
     this.#staged = null;
     this.versions.showWrites();
-    this.leases.shownKeys = null;
+    this.leases.keysBeforePendingWrite = null;
   }
 
   compactRevisionOf(content: SnapshotContent): number {
@@ -164,8 +164,8 @@ export class KvState {
   }
 
   /** Sets a key. The lease, if any, must exist. Returns whether the key is new. */
-  put(key: Uint8Array, value: Uint8Array, change: Change): boolean {
-    if (this.leases.count > 0) this.#detach(this.versions.find(key));
+  put(key: Uint8Array, value: Uint8Array, change: PutMetadata): boolean {
+    if (this.leases.count > 0) this.#detachFromLease(this.versions.find(key));
     const created = this.versions.put(key, value, change);
     if (change.lease !== null) {
       const slot = this.versions.fieldsOf(this.versions.find(key)).keySlot;
@@ -176,9 +176,9 @@ export class KvState {
   }
 
   /** Deletes an existing key, given its newest version. */
-  delete(version: number, moment: RevisionPoint): void {
-    this.#detach(version);
-    this.versions.delete(version, moment);
+  delete(version: number, revisionPoint: RevisionPoint): void {
+    this.#detachFromLease(version);
+    this.versions.delete(version, revisionPoint);
   }
 
   /** Call once all versions and leases of a snapshot are loaded. */
@@ -207,19 +207,20 @@ export class KvState {
    * lease, because the lease is about to be removed.
    */
   *deleteKeysOf(id: LeaseId): Steps {
-    const { versions, pace } = this;
-    const found = [...this.leases.keysOf(id)].map((slot) => versions.newestOf(slot));
-    const inOrder = found.length > 1 ? yield* sortedByKey(versions, found, pace) : found;
-    versions.work += LEASE_WORK;
-    for (const [sub, version] of inOrder.entries()) {
-      if (pace.isDue) yield;
-      versions.work += LEASE_WORK;
-      versions.delete(version, { revision: this.revision + 1, sub });
+    const { versions, pacer } = this;
+    const keyVersions = [...this.leases.keysOf(id)].map((slot) => versions.newestOf(slot));
+    const sortedVersions =
+      keyVersions.length > 1 ? yield* sortedByKey(versions, keyVersions, pacer) : keyVersions;
+    versions.work += LEASE_REMOVAL_WORK;
+    for (const [subRevision, version] of sortedVersions.entries()) {
+      if (pacer.shouldYield) yield;
+      versions.work += LEASE_REMOVAL_WORK;
+      versions.delete(version, { revision: this.revision + 1, sub: subRevision });
     }
   }
 
-  #detach(version: number): void {
-    if (version === NONE) return;
+  #detachFromLease(version: number): void {
+    if (version === NO_SLOT) return;
     const fields = this.versions.fieldsOf(version);
     const lease = leaseIdOf(fields);
     if (lease === null) return;
@@ -232,10 +233,10 @@ export class KvState {
    * must not see that write yet.
    */
   #saveVisibleKeys(id: LeaseId): void {
-    const { shownKeys } = this.leases;
-    if (shownKeys === null || shownKeys.has(id)) return;
+    const { keysBeforePendingWrite } = this.leases;
+    if (keysBeforePendingWrite === null || keysBeforePendingWrite.has(id)) return;
     const keys = this.leases.keysOf(id);
     this.versions.work += keys.size;
-    shownKeys.set(id, new Set(keys));
+    keysBeforePendingWrite.set(id, new Set(keys));
   }
 }

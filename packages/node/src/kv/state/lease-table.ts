@@ -13,7 +13,7 @@ const LEASE_HASH_TAG = 3;
  * The error message for reaching the limit on leases. Do not change its first words: when a node of
  * an older release forwards a request, it recognizes this error by matching them.
  */
-export function tooManyLeases(maximum: number): string {
+export function tooManyLeasesMessage(maximum: number): string {
   return `the store already has the maximum of ${maximum} leases`;
 }
 
@@ -29,7 +29,7 @@ export interface OwnedLease extends Lease {
   readonly owner: OwnerId;
 }
 
-interface LiveLease extends OwnedLease {
+interface LeaseWithKeys extends OwnedLease {
   endsAtMs: number;
   /** The attached keys. Each is given as its slot: the number that identifies the key in the store. */
   readonly keys: Set<number>;
@@ -40,20 +40,20 @@ interface LiveLease extends OwnedLease {
  * does not depend on leader changes or on any machine's clock.
  */
 export class LeaseTable {
-  readonly #leases = new Map<LeaseId, LiveLease>();
+  readonly #leases = new Map<LeaseId, LeaseWithKeys>();
   /** Cached results of {@link everyKey}, keyed by the set that {@link keysOf} returns. */
   readonly #permissionCaches = new WeakMap<ReadonlySet<number>, LeasePermissionCache>();
   readonly #hash: StateHash;
   readonly #hashInput = new Float64Array(6);
   readonly #hashInputWithoutOwner = this.#hashInput.subarray(0, 5);
-  /** No lease expires before this time, so {@link dueAt} need not scan the leases until then. */
-  #noneEndsBeforeMs = Infinity;
+  /** No lease expires before this time, so {@link expiredAt} need not scan the leases until then. */
+  #earliestPossibleExpiryMs = Infinity;
   /**
    * A large write is applied in several steps, and readers must not see it until the last.
    * Meanwhile, this holds the keys that each affected lease had before the write. Null at other
    * times.
    */
-  shownKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
+  keysBeforePendingWrite: Map<LeaseId, ReadonlySet<number>> | null = null;
 
   /** @param hash Updated with every change to the leases. */
   constructor(hash: StateHash) {
@@ -65,8 +65,8 @@ export class LeaseTable {
   }
 
   /** No lease expires before this cluster time. Infinity if there are no leases. */
-  get noneEndsBeforeMs(): number {
-    return this.#noneEndsBeforeMs;
+  get earliestPossibleExpiryMs(): number {
+    return this.#earliestPossibleExpiryMs;
   }
 
   /** Returns the lease even if it has expired, or null if it does not exist. */
@@ -89,19 +89,20 @@ export class LeaseTable {
 
   /** Slots of the keys attached to a lease. */
   keysOf(id: LeaseId): ReadonlySet<number> {
-    return this.shownKeys?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
+    return this.keysBeforePendingWrite?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
   }
 
   /**
-   * Whether `passes` is true for every key of a lease. `cacheKey` identifies the permission check that
-   * `passes` makes: keys that have already passed with the same object may be skipped.
+   * Whether `isPermitted` is true for every key of a lease. `cacheKey` identifies the permission
+   * check that `isPermitted` makes: keys that have already passed with the same object may be
+   * skipped.
    */
-  everyKey(id: LeaseId, cacheKey: object, passes: (slot: number) => boolean): boolean {
+  everyKey(id: LeaseId, cacheKey: object, isPermitted: (slot: number) => boolean): boolean {
     const keys = this.keysOf(id);
-    if (!LeasePermissionCache.isWorthwhile(keys)) return [...keys].every(passes);
+    if (!LeasePermissionCache.isWorthwhile(keys)) return [...keys].every(isPermitted);
     const cache = this.#permissionCaches.get(keys) ?? new LeasePermissionCache(keys);
     this.#permissionCaches.set(keys, cache);
-    return cache.every(cacheKey, passes);
+    return cache.every(cacheKey, isPermitted);
   }
 
   /** The ids of all leases, in no particular order. */
@@ -110,18 +111,18 @@ export class LeaseTable {
   }
 
   /** All leases, ordered by expiry time. Ties keep the order in which they were granted. */
-  byEnd(): Lease[] {
+  sortedByExpiry(): Lease[] {
     const leases: Lease[] = [...this.#leases.values()];
     // Sort only the expiry times, then find each lease's position among them. A typed array sorts
     // without a comparison function, which is several times faster.
-    const ends = new Float64Array(leases.length);
-    leases.forEach(({ endsAtMs }, at) => (ends[at] = endsAtMs));
-    const sortedEnds = ends.toSorted();
+    const expiryTimes = new Float64Array(leases.length);
+    leases.forEach(({ endsAtMs }, at) => (expiryTimes[at] = endsAtMs));
+    const sortedExpiryTimes = expiryTimes.toSorted();
     const tieCounts = new Uint32Array(leases.length);
     const sorted = leases.slice();
     for (let at = 0; at < leases.length; at++) {
-      const end = ends[at] ?? 0;
-      const firstTieIndex = countWhile(sortedEnds, (other) => other < end);
+      const end = expiryTimes[at] ?? 0;
+      const firstTieIndex = countWhile(sortedExpiryTimes, (other) => other < end);
       const earlierTies = tieCounts[firstTieIndex] ?? 0;
       tieCounts[firstTieIndex] = earlierTies + 1;
       sorted[firstTieIndex + earlierTies] = leases[at] as Lease;
@@ -142,7 +143,7 @@ export class LeaseTable {
   add(lease: OwnedLease): void {
     this.#leases.set(lease.id, { ...lease, keys: new Set() });
     this.#hash.add(this.#hashInputOf(lease));
-    this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, lease.endsAtMs);
+    this.#earliestPossibleExpiryMs = Math.min(this.#earliestPossibleExpiryMs, lease.endsAtMs);
   }
 
   /** Sets the expiry time of an existing lease. */
@@ -158,13 +159,13 @@ export class LeaseTable {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
-    if (this.#leases.size === 0) this.#noneEndsBeforeMs = Infinity;
+    if (this.#leases.size === 0) this.#earliestPossibleExpiryMs = Infinity;
     this.#hash.remove(this.#hashInputOf(lease));
   }
 
   /** The expired leases, ordered by expiry time. */
-  dueAt(clusterTimeMs: number): IteratorObject<Lease> {
-    if (clusterTimeMs < this.#noneEndsBeforeMs) return [].values();
+  expiredAt(clusterTimeMs: number): IteratorObject<Lease> {
+    if (clusterTimeMs < this.#earliestPossibleExpiryMs) return [].values();
     const due: Lease[] = [];
     let earliestExpiryMs = Infinity;
     for (const lease of this.#leases.values()) {
@@ -172,7 +173,7 @@ export class LeaseTable {
       else earliestExpiryMs = Math.min(earliestExpiryMs, lease.endsAtMs);
     }
     // The new bound ignores the expired leases, because the caller removes them.
-    this.#noneEndsBeforeMs = earliestExpiryMs;
+    this.#earliestPossibleExpiryMs = earliestExpiryMs;
     return inOrder(due, compareByExpiry);
   }
 

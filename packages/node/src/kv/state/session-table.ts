@@ -5,13 +5,13 @@ import { NO_OWNER } from "../access/rights.ts";
 import type { ChangeResult } from "../commands/kv-result.ts";
 import type { HashSums, StateHash } from "../primitives/state-hash.ts";
 import { ReplyCache } from "./reply-cache.ts";
-import { GUARANTEED_REPLIES } from "./store-limits.ts";
+import { GUARANTEED_REPLIES_PER_SESSION } from "./store-limits.ts";
 
 /**
  * The error codes that a session can store as a response. Snapshots encode a code as its position
  * in this list, so only append to it.
  */
-const REFUSALS: readonly RequestErrorCode[] = [
+const STORABLE_ERROR_CODES: readonly RequestErrorCode[] = [
   "invalid",
   "tooLarge",
   "compacted",
@@ -36,7 +36,7 @@ const OWNER_HASH_TAG = 4;
  * takes 2 KiB. With few sessions that is affordable, and saves busy sessions from reallocating
  * their maps.
  */
-const UNTRIMMED_SESSIONS = 1000;
+const TRIM_ABOVE_SESSION_COUNT = 1000;
 
 /** A client's session in the replicated state. */
 export interface Session {
@@ -59,7 +59,7 @@ export interface Session {
   readonly responses: Pick<SequenceMap<ChangeResult>, "get" | "size" | "entries">;
 }
 
-interface LiveSession extends Session {
+interface MutableSession extends Session {
   lastActiveIndex: number;
   lastActiveMs: number;
   ackedBelow: number;
@@ -87,19 +87,19 @@ export class SessionTable {
    * The bytes that the user's application returned for its commands. A session's `responses` record
    * only that such a command was applied.
    */
-  readonly replies: ReplyCache = new ReplyCache();
+  readonly applicationReplies: ReplyCache = new ReplyCache();
   /** Least recently active first. */
-  #sessions = new Map<number, LiveSession>();
+  #sessions = new Map<number, MutableSession>();
   readonly #hash: StateHash;
   /**
    * Sessions that have changed since the last {@link updateHash}, and so are missing from the hash.
    * Hashing is lazy because every put changes a session, but the hash is rarely read.
    */
-  readonly #unhashed = new Set<LiveSession>();
+  readonly #unhashedSessions = new Set<MutableSession>();
   readonly #sessionHashInput = new Float64Array(6);
   readonly #responseHashInput = new Float64Array(8);
   /** The most recently active session, which usually sends the next command too. */
-  #lastActiveSession: LiveSession | null = null;
+  #lastActiveSession: MutableSession | null = null;
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
   #noExpiryBeforeMs = 0;
   #extraReplies = 0;
@@ -119,8 +119,8 @@ export class SessionTable {
   }
 
   /**
-   * The number of stored responses in excess of the {@link GUARANTEED_REPLIES} that each session
-   * may always hold, summed over all sessions.
+   * The number of stored responses in excess of the {@link GUARANTEED_REPLIES_PER_SESSION} that
+   * each session may always hold, summed over all sessions.
    */
   get extraReplies(): number {
     return this.#extraReplies;
@@ -128,11 +128,11 @@ export class SessionTable {
 
   /** Adds the changed sessions to the hash. */
   updateHash(): void {
-    for (const session of this.#unhashed) {
+    for (const session of this.#unhashedSessions) {
       session.hashSums = this.#hash.sumsOf(this.#hashInputsOf(session));
-      this.#hash.include(session.hashSums);
+      this.#hash.addSums(session.hashSums);
     }
-    this.#unhashed.clear();
+    this.#unhashedSessions.clear();
   }
 
   /**
@@ -173,7 +173,7 @@ export class SessionTable {
    * Whether the session would accept this change at `clusterTimeMs`: the session is alive and not
    * full, and the change is not a duplicate.
    */
-  admits({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
+  wouldAccept({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
     if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
     const unacknowledged = [...session.responses.entries()].filter(
@@ -186,7 +186,7 @@ export class SessionTable {
   }
 
   open(id: number, ttlMs: number, { index, clusterTimeMs }: CommandTime, owner: OwnerId): void {
-    if (this.#sessions.size >= LIMITS.sessions.value) this.#removeIdlest();
+    if (this.#sessions.size >= LIMITS.sessions.value) this.#evictLeastRecentlyActive();
     this.#add({
       id,
       owner,
@@ -205,7 +205,7 @@ export class SessionTable {
     const session = this.#find(id);
     if (session === undefined) return null;
     for (const listener of this.beforeChange) listener(session);
-    if (session.hashSums !== null) this.#unhashed.add(session);
+    if (session.hashSums !== null) this.#unhashedSessions.add(session);
     this.#removeFromHash(session);
     session.lastActiveIndex = now.index;
     session.lastActiveMs = now.clusterTimeMs;
@@ -219,7 +219,7 @@ export class SessionTable {
   }
 
   /** Stores the response to a change. Call {@link touch} first. */
-  keep(id: number, serial: number, response: ChangeResult): void {
+  storeResponse(id: number, serial: number, response: ChangeResult): void {
     const session = this.#find(id);
     if (session === undefined) return;
     this.#extraReplies -= extraRepliesOf(session);
@@ -254,11 +254,11 @@ export class SessionTable {
     this.#lastActiveSession = sessions.at(-1) ?? null;
   }
 
-  #find(id: number): LiveSession | undefined {
+  #find(id: number): MutableSession | undefined {
     return this.#lastActiveSession?.id === id ? this.#lastActiveSession : this.#sessions.get(id);
   }
 
-  #dropAcknowledged(session: LiveSession, ackedBelow: number): void {
+  #dropAcknowledged(session: MutableSession, ackedBelow: number): void {
     const { responses, ackedBelow: before } = session;
     if (ackedBelow <= before) return;
     session.ackedBelow = ackedBelow;
@@ -266,30 +266,30 @@ export class SessionTable {
     // Loop over the newly acknowledged serials or over the stored responses, whichever are fewer.
     // Usually `ackedBelow` has advanced by just one.
     if (ackedBelow - before <= responses.size) {
-      for (let serial = before; serial < ackedBelow; serial++) this.#drop(session, serial);
+      for (let serial = before; serial < ackedBelow; serial++) this.#dropResponse(session, serial);
     } else {
       for (const [serial] of responses.entries()) {
-        if (serial < ackedBelow) this.#drop(session, serial);
+        if (serial < ackedBelow) this.#dropResponse(session, serial);
       }
     }
     this.#extraReplies += extraRepliesOf(session);
-    if (this.#sessions.size > UNTRIMMED_SESSIONS) responses.trim();
+    if (this.#sessions.size > TRIM_ABOVE_SESSION_COUNT) responses.trim();
   }
 
-  #drop({ responses }: LiveSession, serial: number): void {
-    if (this.replies.sizeBytes > 0) this.#dropReply(responses.get(serial));
+  #dropResponse({ responses }: MutableSession, serial: number): void {
+    if (this.applicationReplies.sizeBytes > 0) this.#dropApplicationReply(responses.get(serial));
     responses.delete(serial);
   }
 
-  #dropReply(response: ChangeResult | undefined): void {
-    if (response?.kind === "commandApplied") this.replies.delete(response.at.index);
+  #dropApplicationReply(response: ChangeResult | undefined): void {
+    if (response?.kind === "commandApplied") this.applicationReplies.delete(response.at.index);
   }
 
-  #add(session: LiveSession): void {
+  #add(session: MutableSession): void {
     this.#sessions.set(session.id, session);
     this.#extraReplies += extraRepliesOf(session);
     this.#lastActiveSession = session;
-    this.#unhashed.add(session);
+    this.#unhashedSessions.add(session);
   }
 
   /**
@@ -297,8 +297,8 @@ export class SessionTable {
    * several, and a snapshot does not record their order. The smallest id is then chosen, so that
    * every node evicts the same session.
    */
-  #removeIdlest(): void {
-    let idlest: LiveSession | null = null;
+  #evictLeastRecentlyActive(): void {
+    let idlest: MutableSession | null = null;
     for (const session of this.#sessions.values()) {
       if (idlest !== null && session.lastActiveIndex !== idlest.lastActiveIndex) break;
       if (idlest === null || session.id < idlest.id) idlest = session;
@@ -306,18 +306,18 @@ export class SessionTable {
     if (idlest !== null) this.#remove(idlest);
   }
 
-  #remove(session: LiveSession): void {
+  #remove(session: MutableSession): void {
     for (const listener of this.beforeChange) listener(session);
     this.#sessions.delete(session.id);
-    for (const [, response] of session.responses.entries()) this.#dropReply(response);
+    for (const [, response] of session.responses.entries()) this.#dropApplicationReply(response);
     this.#extraReplies -= extraRepliesOf(session);
     if (session === this.#lastActiveSession) this.#lastActiveSession = null;
     this.#removeFromHash(session);
-    this.#unhashed.delete(session);
+    this.#unhashedSessions.delete(session);
   }
 
-  #removeFromHash(session: LiveSession): void {
-    if (session.hashSums !== null) this.#hash.exclude(session.hashSums);
+  #removeFromHash(session: MutableSession): void {
+    if (session.hashSums !== null) this.#hash.subtractSums(session.hashSums);
     session.hashSums = null;
   }
 
@@ -358,14 +358,14 @@ export class SessionTable {
 }
 
 function extraRepliesOf({ responses }: Session): number {
-  return Math.max(0, responses.size - GUARANTEED_REPLIES);
+  return Math.max(0, responses.size - GUARANTEED_REPLIES_PER_SESSION);
 }
 
 /** A response encoded as numbers, for the hash and for snapshots. */
 export interface ResponseFields {
   /**
-   * 1 put, 2 deleted, 3 conditionFailed, 4 txn, 5 compacted, 6 leaseGranted, 7 leaseRevoked, 8 refused,
-   * 9 commandApplied.
+   * 1 put, 2 deleted, 3 conditionFailed, 4 txn, 5 compacted, 6 leaseGranted, 7 leaseRevoked, 8
+   * refused, 9 commandApplied.
    */
   readonly kind: number;
   readonly revision: number;
@@ -397,7 +397,7 @@ export function responseFields(response: ChangeResult): ResponseFields {
     case "leaseRevoked":
       return { kind: 7, revision, detail: 0, ...at };
     case "refused":
-      return { kind: 8, revision, detail: REFUSALS.indexOf(response.code), ...at };
+      return { kind: 8, revision, detail: STORABLE_ERROR_CODES.indexOf(response.code), ...at };
     case "commandApplied":
       return { kind: 9, revision, detail: 0, ...at };
   }
@@ -424,7 +424,7 @@ export function decodeResponse(fields: ResponseFields): ChangeResult | null {
     case 7:
       return { kind: "leaseRevoked", revision, at };
     case 8: {
-      const code = REFUSALS[detail];
+      const code = STORABLE_ERROR_CODES[detail];
       return code === undefined ? null : { kind: "refused", revision, code, at };
     }
     case 9:

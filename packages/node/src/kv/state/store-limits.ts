@@ -1,4 +1,4 @@
-import { VERSION_BYTES } from "../mvcc/version-pins.ts";
+import { VERSION_OVERHEAD_BYTES } from "../mvcc/version-pins.ts";
 import type { OldVersions } from "../mvcc/version-store.ts";
 
 /** Limits on the size of the store and of its history. */
@@ -38,7 +38,7 @@ interface StoreSize {
  * The size that counts against `limits.maxBytes`. Old versions do not count, because they are
  * compacted when writes need the space.
  */
-export function chargedBytes(
+export function bytesAgainstQuota(
   store: StoreSize,
   { keyMinBytes = 0 }: Pick<StoreLimits, "keyMinBytes">,
 ): number {
@@ -47,7 +47,7 @@ export function chargedBytes(
 
 /** The memory that old versions take, including a fixed overhead per version. */
 export function historyMemoryBytes(store: OldVersions): number {
-  return store.oldVersionBytes + store.oldVersionCount * VERSION_BYTES;
+  return store.oldVersionBytes + store.oldVersionCount * VERSION_OVERHEAD_BYTES;
 }
 
 /**
@@ -63,14 +63,13 @@ export function overQuotaAllowanceBytes({ maxBytes }: Pick<StoreLimits, "maxByte
  * deduplicating retries, until the client acknowledges it. This minimum lets every client make
  * progress.
  */
-export const GUARANTEED_REPLIES = 4;
+export const GUARANTEED_REPLIES_PER_SESSION = 4;
 
 /**
  * Limits on the number of leases and of stored replies. `extraReplies` is shared by all sessions,
- * on top of each session's {@link GUARANTEED_REPLIES}. Leases and replies do not count towards the
- * quota, but both limits scale with it.
- * The divisors assume 330 bytes of heap per lease, 130 per reply, and a heap that grows to four
- * times its live size.
+ * on top of each session's {@link GUARANTEED_REPLIES_PER_SESSION}. Leases and replies do not count
+ * towards the quota, but both limits scale with it. The divisors assume 330 bytes of heap per
+ * lease, 130 per reply, and a heap that grows to four times its live size.
  */
 export function leaseAndReplyLimits({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   readonly leases: number;
@@ -88,7 +87,7 @@ export function leaseAndReplyLimits({ maxBytes }: Pick<StoreLimits, "maxBytes">)
  */
 export const NO_HISTORY_LIMIT: number = Number.MAX_SAFE_INTEGER;
 
-export const STORE_LIMITS: StoreLimits = {
+export const DEFAULT_STORE_LIMITS: StoreLimits = {
   maxBytes: 2 * 1024 * 1024 * 1024,
   historyRevisions: 10_000,
   historyMs: 10 * 60 * 1000,

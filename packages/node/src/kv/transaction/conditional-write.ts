@@ -9,9 +9,9 @@
 import type { Operation, OperationAnswer, PutOperation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { isOneKey } from "../mvcc/key-range.ts";
-import { isSelected } from "../mvcc/range-reader.ts";
+import { passesFilters } from "../mvcc/range-reader.ts";
 import { satisfies } from "../mvcc/transaction-compare.ts";
-import { NONE } from "../mvcc/version-table.ts";
+import { NO_SLOT } from "../mvcc/version-table.ts";
 import type { KvState } from "../state/kv-state.ts";
 import { checkTransaction } from "./transaction-check.ts";
 import { commitPut } from "./transaction-draft.ts";
@@ -44,12 +44,12 @@ export function isConditionalWrite(transaction: Transaction): transaction is Con
  */
 function isSimpleBranch(steps: readonly Operation[]): boolean {
   const first = steps[0];
-  const hasCount = first?.kind === "range" && first.countOnly;
-  return steps.length <= (hasCount ? 2 : 1) && steps.every(isSingleCurrentKey);
+  const startsWithCountRead = first?.kind === "range" && first.countOnly;
+  return steps.length <= (startsWithCountRead ? 2 : 1) && steps.every(isOneKeyAtCurrentRevision);
 }
 
 /** Whether the step addresses a single key at the current revision. */
-function isSingleCurrentKey(step: Operation): boolean {
+function isOneKeyAtCurrentRevision(step: Operation): boolean {
   if (step.kind === "range") return isOneKey(step) && step.revision === 0;
   return step.kind === "put" || (step.kind === "deleteRange" && isOneKey(step));
 }
@@ -80,7 +80,7 @@ export function applyConditionalWrite(
 
 function mayBeRefused({ versions, leases, clusterTimeMs }: KvState, put: PutOperation): boolean {
   const { key, lease, ignoreValue, ignoreLease } = put;
-  if ((ignoreValue || ignoreLease) && versions.find(key) === NONE) return true;
+  if ((ignoreValue || ignoreLease) && versions.find(key) === NO_SLOT) return true;
   if (lease === null) return false;
   return (
     !leases.isAlive(lease, clusterTimeMs) || leases.keysOf(lease).size >= LIMITS.leaseKeys.value
@@ -89,19 +89,20 @@ function mayBeRefused({ versions, leases, clusterTimeMs }: KvState, put: PutOper
 
 function applyStep(state: KvState, step: Step): OperationAnswer {
   const { versions } = state;
-  const found = step.kind === "put" && !step.prevKv ? NONE : versions.find(step.key);
-  const exists = found !== NONE;
+  const currentVersion = step.kind === "put" && !step.prevKv ? NO_SLOT : versions.find(step.key);
+  const exists = currentVersion !== NO_SLOT;
   if (step.kind === "range") {
-    const isWanted = exists && !step.countOnly && isSelected(versions, step, found);
-    const kvs = isWanted ? [versions.recordOf(found, !step.keysOnly)] : [];
+    const returnsRecord =
+      exists && !step.countOnly && passesFilters(versions, step, currentVersion);
+    const kvs = returnsRecord ? [versions.recordOf(currentVersion, !step.keysOnly)] : [];
     return { kind: "range", kvs, count: exists ? 1 : 0, more: false };
   }
-  const prevKv = exists && step.prevKv ? versions.recordOf(found) : null;
-  const moment = { revision: state.revision + 1, sub: 0 };
+  const prevKv = exists && step.prevKv ? versions.recordOf(currentVersion) : null;
+  const writeRevision = { revision: state.revision + 1, sub: 0 };
   if (step.kind === "put") {
-    commitPut(state, step, moment);
+    commitPut(state, step, writeRevision);
     return { kind: "put", prevKv };
   }
-  if (exists) state.delete(found, moment);
+  if (exists) state.delete(currentVersion, writeRevision);
   return { kind: "deleteRange", deleted: exists ? 1 : 0, prevKvs: prevKv === null ? [] : [prevKv] };
 }

@@ -8,7 +8,7 @@ import { leaseIdOf } from "../primitives/lease-id.ts";
 import type { Pacer } from "../mvcc/pace.ts";
 import type { RecordRevisions, SizedSource } from "../mvcc/sort-versions.ts";
 import type { RevisionPoint, VersionStore } from "../mvcc/version-store.ts";
-import { NONE } from "../mvcc/version-table.ts";
+import { NO_SLOT } from "../mvcc/version-table.ts";
 import { RecordSet } from "./record-set.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -22,8 +22,8 @@ const WORK_PER_INDEXED_PUT = 30;
 /** A put that is not in the store yet. */
 interface DraftPut {
   readonly operation: PutOperation;
-  /** The stored version that it replaces, or {@link NONE}. Valid once the put is indexed. */
-  replaces: number;
+  /** The stored version that it replaces, or {@link NO_SLOT}. Valid once the put is indexed. */
+  replacedVersion: number;
 }
 
 /**
@@ -32,7 +32,7 @@ interface DraftPut {
  * its whole reply has been built.
  *
  * Records are addressed by number. Stored versions have numbers from 0 up, and the draft's own puts
- * have negative numbers below {@link NONE}.
+ * have negative numbers below {@link NO_SLOT}.
  */
 export class TransactionDraft implements SizedSource {
   /**
@@ -42,7 +42,7 @@ export class TransactionDraft implements SizedSource {
   scannedKeys = 0;
   readonly #state: KvState;
   readonly #store: VersionStore;
-  readonly #base: RevisionPoint;
+  readonly #basePoint: RevisionPoint;
   readonly #pacer: Pacer;
   readonly #puts: DraftPut[] = [];
   /**
@@ -62,9 +62,9 @@ export class TransactionDraft implements SizedSource {
   /** @param revision The store's revision before the transaction. */
   constructor(state: KvState, revision: number) {
     this.#state = state;
-    this.#pacer = state.pace;
+    this.#pacer = state.pacer;
     this.#store = state.versions;
-    this.#base = { revision, sub: Infinity };
+    this.#basePoint = { revision, sub: Infinity };
   }
 
   get hasWrites(): boolean {
@@ -76,7 +76,7 @@ export class TransactionDraft implements SizedSource {
   }
 
   put(operation: PutOperation): void {
-    const put = { operation, replaces: NONE };
+    const put = { operation, replacedVersion: NO_SLOT };
     this.#puts.push(put);
     this.#writes.push(put);
   }
@@ -86,23 +86,23 @@ export class TransactionDraft implements SizedSource {
    * the draft must not be committed.
    */
   *delete(range: KeyRange, visitor: VersionVisitor): Steps {
-    const before = this.#deletedCount;
+    const deletedCountBefore = this.#deletedCount;
     yield* this.visit(range, 0, (record) => {
       this.#supersededRecords.add(record);
       this.#deletedCount += 1;
       this.#store.work += WORK_PER_RECORD;
       return visitor(record);
     });
-    if (this.#deletedCount > before) this.#writes.push(range);
+    if (this.#deletedCount > deletedCountBefore) this.#writes.push(range);
   }
 
   /**
-   * Looks a key up in the store, without searching the draft's puts. Returns {@link NONE} if the
+   * Looks a key up in the store, without searching the draft's puts. Returns {@link NO_SLOT} if the
    * key is absent, or if the draft has marked its record as replaced or deleted.
    */
   findStored(key: Uint8Array): number {
-    const version = this.#store.findAt(key, this.#base);
-    return this.#supersededRecords.has(version) ? NONE : version;
+    const version = this.#store.findAt(key, this.#basePoint);
+    return this.#supersededRecords.has(version) ? NO_SLOT : version;
   }
 
   /**
@@ -110,23 +110,27 @@ export class TransactionDraft implements SizedSource {
    * current state, including the draft's writes.
    */
   *visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {
-    const isCurrent = revision === 0;
+    const includesDraft = revision === 0;
     const scan = (record: number): boolean => {
       this.scannedKeys += 1;
-      return (isCurrent && this.#supersededRecords.has(record)) || visitor(record);
+      return (includesDraft && this.#supersededRecords.has(record)) || visitor(record);
     };
-    if (isCurrent && this.#sortedPuts.length < this.#puts.length) yield* this.#updateIndex();
-    const drafted = isCurrent ? this.#putsInRange(range) : [];
-    let next = 0;
+    if (includesDraft && this.#sortedPuts.length < this.#puts.length) yield* this.#updateIndex();
+    const draftPuts = includesDraft ? this.#putsInRange(range) : [];
+    let nextPutIndex = 0;
     let wantsMore = true;
     yield* this.#pacer.visit(
       range,
-      isCurrent ? this.#base : { revision, sub: Infinity },
+      includesDraft ? this.#basePoint : { revision, sub: Infinity },
       (stored) => {
-        for (let put = drafted[next]; wantsMore && put !== undefined; put = drafted[next]) {
+        for (
+          let put = draftPuts[nextPutIndex];
+          wantsMore && put !== undefined;
+          put = draftPuts[nextPutIndex]
+        ) {
           const order = compareBytes(this.keyOf(put), this.keyOf(stored));
           if (order > 0) break;
-          next += 1;
+          nextPutIndex += 1;
           wantsMore = scan(put);
           if (order === 0) return wantsMore;
         }
@@ -134,33 +138,33 @@ export class TransactionDraft implements SizedSource {
         return wantsMore;
       },
     );
-    this.#store.work += WORK_PER_RECORD * drafted.length;
-    if (wantsMore) drafted.slice(next).every(scan);
+    this.#store.work += WORK_PER_RECORD * draftPuts.length;
+    if (wantsMore) draftPuts.slice(nextPutIndex).every(scan);
   }
 
   /** The net number of keys that the draft attaches to each lease. */
   *keysAddedToLeases(): Steps<ReadonlyMap<LeaseId | null, number>> {
     yield* this.#updateIndex();
     const added = new Map<LeaseId | null, number>();
-    const count = (record: number, change: number): void => {
+    const adjustLeaseCount = (record: number, change: number): void => {
       const lease = this.#leaseOf(record);
       added.set(lease, (added.get(lease) ?? 0) + change);
     };
-    for (const record of this.#sortedPuts) count(record, 1);
+    for (const record of this.#sortedPuts) adjustLeaseCount(record, 1);
     for (const record of this.#supersededRecords) {
-      count(record, -1);
+      adjustLeaseCount(record, -1);
       this.#store.work += WORK_PER_RECORD;
-      if (this.#pacer.isDue) yield;
+      if (this.#pacer.shouldYield) yield;
     }
     return added;
   }
 
   /** Writes the draft to the store as the next revision. */
   *commit(): Steps {
-    const revision = this.#base.revision + 1;
+    const revision = this.#basePoint.revision + 1;
     let sub = 0;
     for (const write of this.#writes) {
-      if (this.#pacer.isDue) yield;
+      if (this.#pacer.shouldYield) yield;
       if (!("operation" in write)) {
         // Scan the range again. The earlier writes are in the store by now, so this finds the same
         // keys as the draft did at this step.
@@ -175,52 +179,58 @@ export class TransactionDraft implements SizedSource {
   }
 
   keyOf(record: number): Uint8Array {
-    return record > NONE ? this.#store.keyOf(record) : this.#putOf(record).operation.key;
+    return record > NO_SLOT ? this.#store.keyOf(record) : this.#putOf(record).operation.key;
   }
 
   /** The record's value, without copying it. */
   viewOf(record: number): Uint8Array {
-    if (record > NONE) return this.#store.viewOf(record);
-    const { operation, replaces } = this.#putOf(record);
-    return operation.ignoreValue && replaces !== NONE ? this.viewOf(replaces) : operation.value;
+    if (record > NO_SLOT) return this.#store.viewOf(record);
+    const { operation, replacedVersion } = this.#putOf(record);
+    return operation.ignoreValue && replacedVersion !== NO_SLOT
+      ? this.viewOf(replacedVersion)
+      : operation.value;
   }
 
   bytesOf(record: number): number {
-    if (record > NONE) return this.#store.bytesOf(record);
+    if (record > NO_SLOT) return this.#store.bytesOf(record);
     return this.keyOf(record).length + this.viewOf(record).length;
   }
 
   fieldsOf(record: number): RecordRevisions {
-    if (record > NONE) return this.#store.fieldsOf(record);
-    const { replaces } = this.#putOf(record);
-    const modRevision = this.#base.revision + 1;
-    if (replaces === NONE) return { createRevision: modRevision, modRevision, version: 1 };
-    const { createRevision, version } = this.#store.fieldsOf(replaces);
+    if (record > NO_SLOT) return this.#store.fieldsOf(record);
+    const { replacedVersion } = this.#putOf(record);
+    const modRevision = this.#basePoint.revision + 1;
+    if (replacedVersion === NO_SLOT) {
+      return { createRevision: modRevision, modRevision, version: 1 };
+    }
+    const { createRevision, version } = this.#store.fieldsOf(replacedVersion);
     return { createRevision, modRevision, version: version + 1 };
   }
 
   /** The record for a reply. Later changes to the store do not affect it. */
   recordOf(record: number, isValueWanted: boolean): KeyRecord {
-    if (record > NONE) return this.#store.recordOf(record, isValueWanted);
+    if (record > NO_SLOT) return this.#store.recordOf(record, isValueWanted);
     const key = new Uint8Array(this.keyOf(record));
     const value = isValueWanted ? new Uint8Array(this.viewOf(record)) : NO_BYTES;
     return { key, ...this.fieldsOf(record), value, lease: this.#leaseOf(record) };
   }
 
   #leaseOf(record: number): LeaseId | null {
-    if (record > NONE) return leaseIdOf(this.#store.fieldsOf(record));
-    const { operation, replaces } = this.#putOf(record);
-    return operation.ignoreLease && replaces !== NONE ? this.#leaseOf(replaces) : operation.lease;
+    if (record > NO_SLOT) return leaseIdOf(this.#store.fieldsOf(record));
+    const { operation, replacedVersion } = this.#putOf(record);
+    return operation.ignoreLease && replacedVersion !== NO_SLOT
+      ? this.#leaseOf(replacedVersion)
+      : operation.lease;
   }
 
   #putOf(record: number): DraftPut {
-    const put = this.#puts[NONE - 1 - record];
+    const put = this.#puts[NO_SLOT - 1 - record];
     if (put === undefined) throw new RangeError(`the draft has no record ${record}`);
     return put;
   }
 
   #putsInRange(range: KeyRange): number[] {
-    const from = this.#countBelow(range.key);
+    const from = this.#countPutsBelow(range.key);
     let end = from;
     for (let put = this.#sortedPuts[end]; put !== undefined; put = this.#sortedPuts[++end]) {
       if (!isInRange(range, this.keyOf(put))) break;
@@ -234,18 +244,18 @@ export class TransactionDraft implements SizedSource {
    */
   *#updateIndex(): Steps {
     for (let at = this.#sortedPuts.length; at < this.#puts.length; at++) {
-      const record = NONE - 1 - at;
+      const record = NO_SLOT - 1 - at;
       const put = this.#putOf(record);
       const { key } = put.operation;
-      put.replaces = this.findStored(key);
-      if (put.replaces !== NONE) this.#supersededRecords.add(put.replaces);
-      this.#sortedPuts.splice(this.#countBelow(key), 0, record);
+      put.replacedVersion = this.findStored(key);
+      if (put.replacedVersion !== NO_SLOT) this.#supersededRecords.add(put.replacedVersion);
+      this.#sortedPuts.splice(this.#countPutsBelow(key), 0, record);
       this.#store.work += WORK_PER_INDEXED_PUT;
-      if (this.#pacer.isDue) yield;
+      if (this.#pacer.shouldYield) yield;
     }
   }
 
-  #countBelow(key: Uint8Array): number {
+  #countPutsBelow(key: Uint8Array): number {
     return countWhile(this.#sortedPuts, (record) => compareBytes(this.keyOf(record), key) < 0);
   }
 }
@@ -261,9 +271,9 @@ export function commitPut(
 ): void {
   const store = state.versions;
   const { key, ignoreValue, ignoreLease } = put;
-  const before = ignoreValue || ignoreLease ? store.find(key) : NONE;
+  const currentVersion = ignoreValue || ignoreLease ? store.find(key) : NO_SLOT;
   let { value, lease } = put;
-  if (ignoreValue && before !== NONE) value = store.valueOf(before);
-  if (ignoreLease && before !== NONE) lease = leaseIdOf(store.fieldsOf(before));
+  if (ignoreValue && currentVersion !== NO_SLOT) value = store.valueOf(currentVersion);
+  if (ignoreLease && currentVersion !== NO_SLOT) lease = leaseIdOf(store.fieldsOf(currentVersion));
   state.put(key, value, { revision, sub, lease });
 }

@@ -31,7 +31,7 @@ export function* checkEstimatedCost(
     const hasValues = hasRecords && !(isRead && step.keysOnly);
     const revision = isRead && step.revision > 0 ? step.revision : start.revision;
     let recordsLeft = isRead && step.limit > 0 ? step.limit : Infinity;
-    if (pacer.isDue) yield;
+    if (pacer.shouldYield) yield;
     yield* pacer.visit(step, { revision, sub: Infinity }, (version) => {
       cost.keys += 1;
       if (hasRecords && recordsLeft > 0) {

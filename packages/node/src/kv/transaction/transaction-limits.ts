@@ -2,7 +2,7 @@ import type { Transaction } from "@quorate/wire";
 import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import { hasFeature, type StoreLevel } from "../primitives/features.ts";
-import { isLong } from "./transaction-size.ts";
+import { isLongTransaction } from "./transaction-size.ts";
 
 /**
  * Limits on the cost of a transaction. Exceeding a limit changes the transaction's result, so all
@@ -30,7 +30,7 @@ export interface CostLimits {
  * How many full scans of the store a transaction's conditions and deletes may make before they
  * count against a limit.
  */
-export const FREE_SCANS = 3;
+export const UNCHARGED_FULL_SCANS = 3;
 
 /** The limits below store level 7. */
 export const LEGACY_LIMITS: CostLimits = {
@@ -50,7 +50,7 @@ const DEFAULT_LIMITS: CostLimits = {
  * transactions keep the default limits, because they may come from older clients, which cannot
  * decode such long replies.
  */
-const LONG_LIMITS: CostLimits = {
+const LONG_TRANSACTION_LIMITS: CostLimits = {
   ...DEFAULT_LIMITS,
   operations: LIMITS.longTransactionOperations.value,
   records: LIMITS.longReturnedRecords.value,
@@ -62,7 +62,7 @@ export function limitsOf(
   transaction: Transaction,
 ): CostLimits {
   if (!hasFeature(store, "largeRevisions")) return LEGACY_LIMITS;
-  return isLong(transaction) ? LONG_LIMITS : DEFAULT_LIMITS;
+  return isLongTransaction(transaction) ? LONG_TRANSACTION_LIMITS : DEFAULT_LIMITS;
 }
 
 /**
@@ -74,7 +74,8 @@ export interface TransactionCost {
   keys: number;
   /**
    * The keys that conditions and deletes scan, unless `keys` counts them. It starts below zero by
-   * the size of {@link FREE_SCANS} full scans, so it is positive only once those are used up.
+   * the size of {@link UNCHARGED_FULL_SCANS} full scans, so it is positive only once those are used
+   * up.
    */
   excessScannedKeys: number;
   deletedKeys: number;
@@ -87,14 +88,14 @@ export interface TransactionCost {
 }
 
 /** The number of MessagePack values that encode one record. */
-export const RECORD_VALUES = 7;
+export const MSGPACK_VALUES_PER_RECORD = 7;
 /**
  * The number of MessagePack values that encode each kind of step, without its records. A step is
  * one operation's result in a TxnReply.
  */
-export const STEP_VALUES = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const;
+export const MSGPACK_VALUES_PER_STEP = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const;
 /** MessagePack values in a TxnReply apart from its steps, with a margin for future fields. */
-const ENVELOPE_VALUES = 16;
+const ENVELOPE_MSGPACK_VALUES = 16;
 
 export function noCost(): TransactionCost {
   return {
@@ -120,7 +121,7 @@ export function checkCost(cost: TransactionCost, limits: CostLimits): StoreRefus
   }
   if (cost.excessScannedKeys > LIMITS.rescannedKeys.value) {
     return tooLarge(
-      `the conditions and deletes of one request can scan the store ${FREE_SCANS} times, and ${LIMITS.rescannedKeys.value} more keys`,
+      `the conditions and deletes of one request can scan the store ${UNCHARGED_FULL_SCANS} times, and ${LIMITS.rescannedKeys.value} more keys`,
     );
   }
   if (records > limits.records) {
@@ -132,20 +133,27 @@ export function checkCost(cost: TransactionCost, limits: CostLimits): StoreRefus
       deletedKeys > 0,
     );
   }
-  if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= limits.replyValues) return null;
+  if (
+    ENVELOPE_MSGPACK_VALUES + stepValues + records * MSGPACK_VALUES_PER_RECORD <=
+    limits.replyValues
+  ) {
+    return null;
+  }
   return tooLarge("the reply would have too many records and nested operations");
 }
 
 /** Whether a reply of this cost is certain not to fit into a frame. */
 export function exceedsFrame({ records, recordBytes }: TransactionCost): boolean {
-  return records * RECORD_VALUES > BODY_VALUES_MAX || recordBytes > FRAME_BODY_MAX_BYTES;
+  return (
+    records * MSGPACK_VALUES_PER_RECORD > BODY_VALUES_MAX || recordBytes > FRAME_BODY_MAX_BYTES
+  );
 }
 
 /**
  * The messages say "request" and not "transaction", because the client also sends a plain
  * deleteRange as a transaction.
  */
-function tooLarge(limit: string, mayReturnPrevKv = false): StoreRefusal {
+function tooLarge(limitText: string, mayReturnPrevKv = false): StoreRefusal {
   const prevKvHint = mayReturnPrevKv ? ", or delete without previous values (prev_kv, prevKv)" : "";
-  return { code: "tooLarge", message: `${limit}: split the request${prevKvHint}` };
+  return { code: "tooLarge", message: `${limitText}: split the request${prevKvHint}` };
 }

@@ -29,33 +29,33 @@ interface Branch {
 
 /** Whether a branch puts a key twice, or puts and deletes it. */
 export function hasOverlap(operations: readonly Operation[]): boolean {
-  const keys: string[] = [];
-  const branch = collectWrites(operations, keys);
-  if (keys.length === 0 || branch.size === 1) return false;
-  keys.sort();
-  const countBelow = (bound: string): number => countWhile(keys, (key) => key < bound);
+  const putKeys: string[] = [];
+  const branch = collectWrites(operations, putKeys);
+  if (putKeys.length === 0 || branch.size === 1) return false;
+  putKeys.sort();
+  const countBelow = (bound: string): number => countWhile(putKeys, (key) => key < bound);
   forEachWrite(branch, (write) => {
     write.startIndex = countBelow(write.start);
     write.endIndex = Math.max(write.startIndex, countBelow(write.end));
   });
-  return conflicts(branch, new Coverage(keys.length));
+  return hasConflict(branch, new WriteCountsByKey(putKeys.length));
 }
 
-/** Collects the writes of `operations` into a branch. Also adds the keys of all puts to `keys`. */
-function collectWrites(operations: readonly Operation[], keys: string[]): Branch {
+/** Collects the writes of `operations` into a branch. Also adds the keys of all puts to `putKeys`. */
+function collectWrites(operations: readonly Operation[], putKeys: string[]): Branch {
   const branch: Branch = { deletes: [], nested: [], puts: [], size: 0 };
   for (const operation of operations) {
     if (operation.kind === "txn") {
       const [a, b] = [
-        collectWrites(operation.success, keys),
-        collectWrites(operation.failure, keys),
+        collectWrites(operation.success, putKeys),
+        collectWrites(operation.failure, putKeys),
       ];
       branch.nested.push(a.size < b.size ? [a, b] : [b, a]);
       branch.size += a.size + b.size;
     } else if (operation.kind === "put") {
       const put = createWrite(operation.key, null);
       branch.puts.push(put);
-      keys.push(put.start);
+      putKeys.push(put.start);
     } else if (operation.kind === "deleteRange" && isBounded(operation)) {
       branch.deletes.push(
         createWrite(operation.key, isOneKey(operation) ? null : operation.rangeEnd),
@@ -81,21 +81,21 @@ function createWrite(key: Uint8Array, end: Uint8Array | null): Write {
 
 /**
  * Whether a put in the branch conflicts with an earlier write. If none does, all of the branch's
- * writes have been added to `earlier` on return.
+ * writes have been added to `earlierWrites` on return.
  */
-function conflicts({ deletes, nested, puts }: Branch, earlier: Coverage): boolean {
-  for (const write of deletes) earlier.add(write, 1);
+function hasConflict({ deletes, nested, puts }: Branch, earlierWrites: WriteCountsByKey): boolean {
+  for (const write of deletes) earlierWrites.add(write, 1);
   for (const [smaller, larger] of nested) {
-    if (conflicts(smaller, earlier)) return true;
+    if (hasConflict(smaller, earlierWrites)) return true;
     // Opposite branches cannot conflict, so remove one branch's writes while checking the other.
     // Choosing the smaller branch means that each write is removed at most log n times.
-    forEachWrite(smaller, (write) => earlier.add(write, -1));
-    if (conflicts(larger, earlier)) return true;
-    forEachWrite(smaller, (write) => earlier.add(write, 1));
+    forEachWrite(smaller, (write) => earlierWrites.add(write, -1));
+    if (hasConflict(larger, earlierWrites)) return true;
+    forEachWrite(smaller, (write) => earlierWrites.add(write, 1));
   }
   for (const put of puts) {
-    if (earlier.has(put.startIndex)) return true;
-    earlier.add(put, 1);
+    if (earlierWrites.isWritten(put.startIndex)) return true;
+    earlierWrites.add(put, 1);
   }
   return false;
 }
@@ -111,7 +111,7 @@ function forEachWrite({ deletes, nested, puts }: Branch, visit: (write: Write) =
  * subtracts 1 at its end index, so a key's count is a prefix sum. A Fenwick tree computes those
  * sums.
  */
-class Coverage {
+class WriteCountsByKey {
   readonly #sums: Int32Array;
 
   constructor(keyCount: number) {
@@ -123,7 +123,7 @@ class Coverage {
     this.#addFrom(endIndex, -count);
   }
 
-  has(index: number): boolean {
+  isWritten(index: number): boolean {
     let count = 0;
     for (let at = index + 1; at > 0; at -= at & -at) count += this.#sums[at] ?? 0;
     return count > 0;

@@ -15,16 +15,16 @@ import { isOneKey, type VersionVisitor } from "../mvcc/key-range.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { KvState } from "../state/kv-state.ts";
 import type { Pacer } from "../mvcc/pace.ts";
-import { selectAll, SORT_WORK } from "../mvcc/range-reader.ts";
+import { selectAll, SORT_WORK_PER_RECORD } from "../mvcc/range-reader.ts";
 import { checkRevision } from "../mvcc/revision-check.ts";
 import { satisfies } from "../mvcc/transaction-compare.ts";
 import { checkTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { checkEstimatedCost } from "./transaction-estimate.ts";
 import { type CostLimits, exceedsFrame, noCost, checkCost } from "./transaction-limits.ts";
-import { FREE_SCANS, limitsOf, STEP_VALUES } from "./transaction-limits.ts";
+import { UNCHARGED_FULL_SCANS, limitsOf, MSGPACK_VALUES_PER_STEP } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
-import { NONE } from "../mvcc/version-table.ts";
+import { NO_SLOT } from "../mvcc/version-table.ts";
 
 type LeafOperation = Exclude<Operation, { kind: "txn" }>;
 
@@ -61,7 +61,7 @@ export interface RunStart {
  * The CPU cost of evaluating a condition or an operation, excluding the keys that it visits. It is
  * measured in the work units of ports/work.ts.
  */
-const STEP_WORK = 20;
+const WORK_UNITS_PER_STEP = 20;
 
 export const LEASE_IS_FULL: StoreRefusal = {
   code: "tooLarge",
@@ -96,11 +96,11 @@ export class TransactionRun {
     this.start = start;
     this.#state = state;
     this.#store = state.versions;
-    this.#pacer = state.pace;
+    this.#pacer = state.pacer;
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
     this.#limits = limitsOf(state, transaction);
-    this.#cost.excessScannedKeys = -FREE_SCANS * maxKeyCountAt(state, start.revision);
+    this.#cost.excessScannedKeys = -UNCHARGED_FULL_SCANS * maxKeyCountAt(state, start.revision);
     this.#evaluation = this.#run(transaction);
   }
 
@@ -139,8 +139,10 @@ export class TransactionRun {
 
   *#run(transaction: Transaction): Steps<TransactionAnswer | StoreRefusal> {
     const { isRepeat, revision } = this.start;
-    const invalid = isRepeat ? null : checkTransaction(transaction, this.#limits.operations);
-    if (invalid !== null) return invalid;
+    const validationRefusal = isRepeat
+      ? null
+      : checkTransaction(transaction, this.#limits.operations);
+    if (validationRefusal !== null) return validationRefusal;
     const plan = yield* this.#plan(transaction);
     // If evaluating the conditions was cut short by the limit on scanned keys, the wrong branches
     // may have been chosen. Refuse before using them.
@@ -157,7 +159,9 @@ export class TransactionRun {
       return refusal ?? (yield* this.#evaluate(plan));
     }
     const answer = yield* this.#evaluate(plan);
-    return checkCost(this.#cost, this.#limits) ?? (yield* this.#checkLeases(steps)) ?? answer;
+    return (
+      checkCost(this.#cost, this.#limits) ?? (yield* this.#checkLeaseKeyLimits(steps)) ?? answer
+    );
   }
 
   /** Once this is true, no more records are built, since they would only waste memory. */
@@ -179,8 +183,8 @@ export class TransactionRun {
 
   /** Charges one step, and returns whether to yield before it. */
   #chargeStepAndShouldYield(): boolean {
-    this.#store.work += STEP_WORK;
-    return this.#pacer.isDue;
+    this.#store.work += WORK_UNITS_PER_STEP;
+    return this.#pacer.shouldYield;
   }
 
   *#plan(transaction: Transaction): Steps<Plan> {
@@ -188,8 +192,8 @@ export class TransactionRun {
     for (const compare of transaction.compare) {
       if (this.#chargeStepAndShouldYield()) yield;
       succeeded = isOneKey(compare)
-        ? this.#holdsForKey(compare)
-        : yield* this.#holdsForRange(compare);
+        ? this.#isConditionMetByKey(compare)
+        : yield* this.#isConditionMetByRange(compare);
       if (!succeeded) break;
     }
     const steps: (LeafOperation | Plan)[] = [];
@@ -199,14 +203,14 @@ export class TransactionRun {
     return { succeeded, steps };
   }
 
-  #holdsForKey(compare: Compare): boolean {
+  #isConditionMetByKey(compare: Compare): boolean {
     const moment = { revision: this.start.revision, sub: Infinity };
     const version = this.#store.findAt(compare.key, moment);
-    if (version !== NONE) this.#chargeScan(1);
+    if (version !== NO_SLOT) this.#chargeScan(1);
     return satisfies(compare, this.#store, version);
   }
 
-  *#holdsForRange(compare: Compare): Steps<boolean> {
+  *#isConditionMetByRange(compare: Compare): Steps<boolean> {
     let isEmpty = true;
     let holds = true;
     const moment = { revision: this.start.revision, sub: Infinity };
@@ -216,7 +220,7 @@ export class TransactionRun {
       holds = satisfies(compare, this.#store, version);
       return holds && this.#cost.keys <= LIMITS.scannedKeys.value && !this.#exceedsScanLimit;
     });
-    return isEmpty ? satisfies(compare, this.#store, NONE) : holds;
+    return isEmpty ? satisfies(compare, this.#store, NO_SLOT) : holds;
   }
 
   #checkPuts(steps: readonly LeafOperation[]): StoreRefusal | null {
@@ -225,7 +229,7 @@ export class TransactionRun {
     for (const step of steps) {
       if (step.kind !== "put") continue;
       const { key, lease, ignoreValue, ignoreLease } = step;
-      const isMissing = (ignoreValue || ignoreLease) && this.#store.find(key) === NONE;
+      const isMissing = (ignoreValue || ignoreLease) && this.#store.find(key) === NO_SLOT;
       if (isMissing) return { code: "keyNotFound" };
       if (lease === null) continue;
       if (!leases.isAlive(lease, clusterTimeMs)) return { code: "leaseNotFound" };
@@ -243,23 +247,26 @@ export class TransactionRun {
     return null;
   }
 
-  *#checkLeases(steps: readonly LeafOperation[]): Steps<StoreRefusal | null> {
+  *#checkLeaseKeyLimits(steps: readonly LeafOperation[]): Steps<StoreRefusal | null> {
     const leaseIds = new Set<LeaseId>();
     for (const step of steps) {
       if (step.kind === "put" && step.lease !== null) leaseIds.add(step.lease);
     }
-    let added: ReadonlyMap<LeaseId | null, number> | undefined;
+    let addedKeysByLease: ReadonlyMap<LeaseId | null, number> | undefined;
     for (const lease of leaseIds) {
-      const freeKeys = Math.max(0, LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size);
-      if (steps.length <= freeKeys) continue;
-      added ??= yield* this.#draft.keysAddedToLeases();
-      if ((added.get(lease) ?? 0) > freeKeys) return LEASE_IS_FULL;
+      const remainingCapacity = Math.max(
+        0,
+        LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size,
+      );
+      if (steps.length <= remainingCapacity) continue;
+      addedKeysByLease ??= yield* this.#draft.keysAddedToLeases();
+      if ((addedKeysByLease.get(lease) ?? 0) > remainingCapacity) return LEASE_IS_FULL;
     }
     return null;
   }
 
   *#evaluate({ succeeded, steps }: Plan): Steps<TransactionAnswer> {
-    this.#cost.stepValues += STEP_VALUES.txn;
+    this.#cost.stepValues += MSGPACK_VALUES_PER_STEP.txn;
     const responses: OperationAnswer[] = [];
     for (const step of steps) {
       if (this.#chargeStepAndShouldYield()) yield;
@@ -267,7 +274,7 @@ export class TransactionRun {
         responses.push({ kind: "txn", ...(yield* this.#evaluate(step)) });
         continue;
       }
-      this.#cost.stepValues += STEP_VALUES[step.kind];
+      this.#cost.stepValues += MSGPACK_VALUES_PER_STEP[step.kind];
       if (step.kind === "put") responses.push(this.#put(step));
       else {
         responses.push(yield* step.kind === "range" ? this.#range(step) : this.#deleteRange(step));
@@ -277,8 +284,9 @@ export class TransactionRun {
   }
 
   #put(step: Extract<LeafOperation, { kind: "put" }>): OperationAnswer {
-    const before = step.prevKv ? this.#draft.findStored(step.key) : NONE;
-    const prevKv = before === NONE ? null : (this.#buildRecords([before], true)[0] ?? null);
+    const previousVersion = step.prevKv ? this.#draft.findStored(step.key) : NO_SLOT;
+    const prevKv =
+      previousVersion === NO_SLOT ? null : (this.#buildRecords([previousVersion], true)[0] ?? null);
     this.#draft.put(step);
     return { kind: "put", prevKv };
   }
@@ -288,41 +296,41 @@ export class TransactionRun {
     const visit = (visitor: VersionVisitor): Steps<void> =>
       this.#visit(step, step.revision, visitor);
     const { versions, count, more } = yield* selectAll(this.#draft, step, visit, this.#pacer);
-    if (step.sortTarget !== "key") this.#store.work += SORT_WORK * count;
+    if (step.sortTarget !== "key") this.#store.work += SORT_WORK_PER_RECORD * count;
     return { kind: "range", kvs: this.#buildRecords(versions, !step.keysOnly), count, more };
   }
 
   *#deleteRange(step: Extract<LeafOperation, { kind: "deleteRange" }>): Steps<OperationAnswer> {
     const [draft, cost, limits] = [this.#draft, this.#cost, this.#limits];
     const [scannedBefore, deletedBefore] = [draft.scannedKeys, cost.deletedKeys];
-    const found: number[] = [];
+    const deletedRecords: number[] = [];
     const isRefused = this.#hasExactLimits && this.#isOverLimit;
     if (!isRefused) {
       yield* draft.delete(step, (record) => {
         cost.deletedKeys += 1;
-        if (step.prevKv) found.push(record);
+        if (step.prevKv) deletedRecords.push(record);
         // Stop once the refusal is certain. At store level 2 the estimate has already accepted the
         // transaction, so the delete must finish.
         const isWithinLimits =
-          cost.deletedKeys <= limits.deletedKeys && found.length <= limits.records;
+          cost.deletedKeys <= limits.deletedKeys && deletedRecords.length <= limits.records;
         return isWithinLimits || !this.#hasExactLimits;
       });
     }
     this.#chargeScan(draft.scannedKeys - scannedBefore);
-    const prevKvs = step.prevKv ? this.#buildRecords(found, true) : [];
+    const prevKvs = step.prevKv ? this.#buildRecords(deletedRecords, true) : [];
     return { kind: "deleteRange", deleted: cost.deletedKeys - deletedBefore, prevKvs };
   }
 
   *#visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {
     const draft = this.#draft;
-    const before = draft.scannedKeys;
+    const scannedBefore = draft.scannedKeys;
     const keysLeft = this.#hasExactLimits ? LIMITS.scannedKeys.value - this.#cost.keys : Infinity;
     yield* draft.visit(
       range,
       revision,
-      (record) => visitor(record) && draft.scannedKeys - before <= keysLeft,
+      (record) => visitor(record) && draft.scannedKeys - scannedBefore <= keysLeft,
     );
-    this.#cost.keys += draft.scannedKeys - before;
+    this.#cost.keys += draft.scannedKeys - scannedBefore;
   }
 
   #buildRecords(found: readonly number[], isValueWanted: boolean): KeyRecord[] {
@@ -342,9 +350,11 @@ export class TransactionRun {
  * earlier revision, and the upper bound lets it scan at least as much as the first execution could.
  * The result is the same on every member, however much history each has freed.
  */
-function maxKeyCountAt({ versions, revision: newest }: KvState, revision: number): number {
+function maxKeyCountAt({ versions, revision: currentRevision }: KvState, revision: number): number {
   const { keyCount, changes } = versions;
-  return revision < newest ? keyCount + changes.end - changes.placeOf(revision + 1) : keyCount;
+  return revision < currentRevision
+    ? keyCount + changes.end - changes.placeOf(revision + 1)
+    : keyCount;
 }
 
 /** Flattens a plan into its steps, in execution order. */

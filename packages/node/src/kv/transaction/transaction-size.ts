@@ -23,20 +23,22 @@ export function countEncodedValues({ compare, success, failure }: Transaction): 
  * The length that is compared with `max-txn-ops`. As in etcd, it is the longest of `compare`,
  * `success` and `failure`, plus the length of the longest nested transaction.
  */
-export function lengthOf({ compare, success, failure }: Transaction): number {
-  const nested = Math.max(longestIn(success), longestIn(failure));
+export function transactionLength({ compare, success, failure }: Transaction): number {
+  const nested = Math.max(longestNestedLength(success), longestNestedLength(failure));
   return Math.max(compare.length, success.length, failure.length) + nested;
 }
 
-function longestIn(operations: readonly Operation[]): number {
+function longestNestedLength(operations: readonly Operation[]): number {
   let length = 0;
-  for (const step of operations) if (step.kind === "txn") length = Math.max(length, lengthOf(step));
+  for (const step of operations) {
+    if (step.kind === "txn") length = Math.max(length, transactionLength(step));
+  }
   return length;
 }
 
 /** Whether the transaction exceeds the default `max-txn-ops`. */
-export function isLong(transaction: Transaction): boolean {
-  return lengthOf(transaction) > LIMITS.transactionOperations.value;
+export function isLongTransaction(transaction: Transaction): boolean {
+  return transactionLength(transaction) > LIMITS.transactionOperations.value;
 }
 
 /** What a transaction may write: both branches count, at every depth. */

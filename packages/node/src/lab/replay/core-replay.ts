@@ -17,7 +17,7 @@ export class CoreReplay {
    * The trace that the core writes during one step: a flat list of values, which `rowsOf` splits
    * into rows.
    */
-  readonly #cells: Cells = [];
+  readonly #traceCells: Cells = [];
   #randomValues: number[] = [];
 
   /**
@@ -31,7 +31,7 @@ export class CoreReplay {
     const rule = checkpoint.missingRule;
     const Core = rule === "commit" || rule === "joint" ? FLAWED_CORES[rule] : TracedCore;
     this.core = new Core(
-      { cells: this.#cells, atRest: () => undefined, beforeTick: () => undefined },
+      { cells: this.#traceCells, onOutputDrained: () => undefined, beforeTick: () => undefined },
       config,
       {
         hardState: plain,
@@ -48,22 +48,22 @@ export class CoreReplay {
   }
 
   /**
-   * Feeds one recorded input to the core, and returns the core's effects as trace rows. `recorded`
-   * holds the effects of the original run. Its `dice` rows are the random numbers drawn then, which
-   * the core now gets again.
+   * Feeds one recorded input to the core, and returns the core's effects as trace rows.
+   * `recordedEffects` holds the effects of the original run. Its `dice` rows are the random numbers
+   * drawn then, which the core now gets again.
    */
-  step(input: Row, recorded: readonly Row[]): Row[] {
-    this.#randomValues = recorded
+  step(input: Row, recordedEffects: readonly Row[]): Row[] {
+    this.#randomValues = recordedEffects
       .filter(([kind]) => kind === "dice")
       .map(([, value]) => Number(value));
-    this.#cells.length = 0;
+    this.#traceCells.length = 0;
     applyInput(this.core, input);
-    return rowsOf(this.#cells).slice(1);
+    return rowsOf(this.#traceCells).slice(1);
   }
 }
 
-function applyInput(core: RaftCore, [kind, first, ...rest]: Row): unknown {
-  const from = String(first);
+function applyInput(core: RaftCore, [kind, firstArgument, ...rest]: Row): unknown {
+  const firstArgumentText = String(firstArgument);
   switch (kind) {
     case "tick":
     case "readIndex":
@@ -74,30 +74,35 @@ function applyInput(core: RaftCore, [kind, first, ...rest]: Row): unknown {
     case "takeLastBatch":
       return core[kind]();
     case "persisted":
-      return core.persisted(Number(first));
+      return core.persisted(Number(firstArgument));
     case "snapshotTaken":
-      return core.snapshotTaken(Number(first), rest[0] !== false);
+      return core.snapshotTaken(Number(firstArgument), rest[0] !== false);
     case "receive":
-      return core.receive(from, messageOf(rest));
+      return core.receive(firstArgumentText, messageOf(rest));
     case "propose":
-      return core.propose(blankBytes(Number(first)));
+      return core.propose(blankBytes(Number(firstArgument)));
     case "peerDelayed":
-      return core.peerDelayed(from);
+      return core.peerDelayed(firstArgumentText);
     case "peerDown":
-      return core.peerDown(from);
+      return core.peerDown(firstArgumentText);
     case "pauseApplying":
-      return core.pauseApplying(first === true);
+      return core.pauseApplying(firstArgument === true);
     case "transferLeadership":
-      return core.transferLeadership(first === null ? null : from);
+      return core.transferLeadership(firstArgument === null ? null : firstArgumentText);
     case "changeMembers":
-      return core.changeMembers(...(JSON.parse(from) as Parameters<RaftCore["changeMembers"]>));
+      return core.changeMembers(
+        ...(JSON.parse(firstArgumentText) as Parameters<RaftCore["changeMembers"]>),
+      );
     case "mintOrigin":
-      return core.mintOrigin(JSON.parse(from) as Origin);
+      return core.mintOrigin(JSON.parse(firstArgumentText) as Origin);
     case "snapshotReceived":
-      return core.snapshotReceived({ from, message: messageOf(rest) as InstallSnapshot });
+      return core.snapshotReceived({
+        from: firstArgumentText,
+        message: messageOf(rest) as InstallSnapshot,
+      });
     case "snapshotChunkStored":
       return core.snapshotChunkStored(
-        { from, message: messageOf(rest.slice(1)) as InstallSnapshot },
+        { from: firstArgumentText, message: messageOf(rest.slice(1)) as InstallSnapshot },
         Number(rest[0]),
       );
     default:

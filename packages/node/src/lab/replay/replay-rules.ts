@@ -15,16 +15,16 @@ import type { CoreReplay } from "./core-replay.ts";
  * node's life, so this runs only those of the simulator's checks that need no earlier history.
  */
 export class ReplayRules {
-  readonly #leaders = new Map<Term, NodeId>();
+  readonly #leadersByTerm = new Map<Term, NodeId>();
 
   /** Like {@link CoreReplay.step}, but throws if the core breaks a rule. */
-  step(replay: CoreReplay, input: Row, recorded: readonly Row[]): Row[] {
+  step(replay: CoreReplay, input: Row, recordedEffects: readonly Row[]): Row[] {
     const { core, config } = replay;
     const termAt: TermAt = (index) => core.termAt(index);
     const before = core.view();
     const message = input[0] === "receive" ? messageOf(input.slice(2)) : null;
     const referencedTerm = message?.type === "AppendEntries" ? termAt(message.prevLogIndex) : null;
-    const effects = replay.step(input, recorded);
+    const effects = replay.step(input, recordedEffects);
     const after = core.view();
     const step: Step = {
       node: config.nodeId,
@@ -46,12 +46,12 @@ export class ReplayRules {
   }
 
   #checkElectionSafety(id: NodeId, term: Term): void {
-    const knownLeader = this.#leaders.get(term) ?? id;
+    const knownLeader = this.#leadersByTerm.get(term) ?? id;
     requireRule(
       knownLeader === id,
       () => `${knownLeader} and ${id} both lead term ${term} (Raft §5.2)`,
     );
-    this.#leaders.set(term, id);
+    this.#leadersByTerm.set(term, id);
   }
 }
 

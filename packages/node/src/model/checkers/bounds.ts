@@ -9,12 +9,12 @@ export type Bounds = Pick<
 >;
 
 /** The bytes that the limits count for each entry, in addition to its data. */
-const OVERHEAD_BYTES = 32;
+const ENTRY_OVERHEAD_BYTES = 32;
 /**
  * The limit on bytes in flight may be exceeded by one entry. The check assumes this size for that
  * entry, unless a larger entry has been sent.
  */
-const ENTRY_MAX_BYTES = 4096;
+const ASSUMED_LARGEST_ENTRY_BYTES = 4096;
 
 /** A message stays within the size limit, unless it has a single entry (Diss. §10.2.2). */
 export function checkMessage(node: NodeId, message: RaftMessage, bounds: Bounds): void {
@@ -29,25 +29,25 @@ export function checkMessage(node: NodeId, message: RaftMessage, bounds: Bounds)
 }
 
 /**
- * The messages and bytes in flight to a follower are bounded (Diss. §10.2.2). `largestBytes` is the
- * size of the largest entry sent so far.
+ * The messages and bytes in flight to a follower are bounded (Diss. §10.2.2).
+ * `largestSentEntryBytes` is the size of the largest entry sent so far.
  */
-export function checkWindows(
+export function checkInFlightLimits(
   node: NodeId,
   { peers }: RaftView,
   bounds: Bounds,
-  largestBytes = 0,
+  largestSentEntryBytes = 0,
 ): void {
   const { inFlightMaxMessages, inFlightMaxBytes, appendEntriesMaxBytes } = bounds;
-  const entryMaxBytes = Math.max(ENTRY_MAX_BYTES, largestBytes);
-  const bytesMax = inFlightMaxBytes + Math.max(appendEntriesMaxBytes, entryMaxBytes);
+  const entryMaxBytes = Math.max(ASSUMED_LARGEST_ENTRY_BYTES, largestSentEntryBytes);
+  const allowedInFlightBytes = inFlightMaxBytes + Math.max(appendEntriesMaxBytes, entryMaxBytes);
   for (const { id, inFlightMessages, inFlightBytes } of peers) {
     requireInvariant(
-      inFlightMessages <= inFlightMaxMessages && inFlightBytes <= bytesMax,
+      inFlightMessages <= inFlightMaxMessages && inFlightBytes <= allowedInFlightBytes,
       "Bounded Windows",
       () =>
         `${inFlightMessages} messages of ${inFlightBytes} bytes are in flight from ${node} to ` +
-        `${id}; the limits are ${inFlightMaxMessages} and ${bytesMax}`,
+        `${id}; the limits are ${inFlightMaxMessages} and ${allowedInFlightBytes}`,
     );
   }
 }
@@ -59,27 +59,27 @@ export function checkUncommitted(
   bounds: Bounds,
   entryAt: (index: LogIndex) => LogEntry | null,
 ): void {
-  let newestBytes: number | null = null;
-  let bytes = 0;
+  let newestCommandBytes: number | null = null;
+  let uncommittedBytes = 0;
   for (let index = view.lastLogIndex; index > view.commitIndex; index--) {
     const entry = entryAt(index);
     // Entries inherited from earlier terms do not count.
     if (entry?.term !== view.currentTerm || entry.kind === "noop") break;
     if (entry.kind !== "command") continue;
-    bytes += bytesOf([entry]);
-    newestBytes ??= bytesOf([entry]);
+    uncommittedBytes += bytesOf([entry]);
+    newestCommandBytes ??= bytesOf([entry]);
   }
   // The leader accepts a command of any size as long as the earlier uncommitted commands total less
   // than the limit. So the newest command may overshoot it.
-  const limit = bounds.uncommittedMaxBytes + (newestBytes ?? 0);
+  const limit = bounds.uncommittedMaxBytes + (newestCommandBytes ?? 0);
   requireInvariant(
-    bytes < limit,
+    uncommittedBytes < limit,
     "Bounded Windows",
-    () => `${node} accepted ${bytes} uncommitted bytes; the limit is ${limit}`,
+    () => `${node} accepted ${uncommittedBytes} uncommitted bytes; the limit is ${limit}`,
   );
 }
 
 /** The size of entries as the limits count it. */
 export function bytesOf(entries: readonly LogEntry[]): number {
-  return entries.reduce((sum, { data }) => sum + data.length + OVERHEAD_BYTES, 0);
+  return entries.reduce((sum, { data }) => sum + data.length + ENTRY_OVERHEAD_BYTES, 0);
 }

@@ -26,7 +26,7 @@ export function positionBefore(position: number): number {
 }
 
 /** The index of the entry that contains this position. */
-export function indexAt(position: number): LogIndex {
+export function entryIndexOfPosition(position: number): LogIndex {
   return Math.floor(position);
 }
 

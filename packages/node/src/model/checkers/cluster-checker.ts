@@ -15,13 +15,13 @@ import type { Coverage } from "./coverage.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 import type { SimDisk } from "../disk/sim-disk.ts";
 import type { Bounds } from "./bounds.ts";
-import { bytesOf, checkMessage, checkUncommitted, checkWindows } from "./bounds.ts";
+import { bytesOf, checkMessage, checkUncommitted, checkInFlightLimits } from "./bounds.ts";
 import { checkCommitQuorum, checkCommitTerm } from "./commit-quorum.ts";
 import { CommittedLedger } from "./committed-ledger.ts";
 import type { IndexedConfiguration } from "./configuration-mirror.ts";
 import { ConfigurationMirror } from "./configuration-mirror.ts";
 import {
-  checkAppended,
+  checkAppendedConfiguration,
   checkCampaign,
   checkCaughtUp,
   checkActiveConfiguration,
@@ -40,7 +40,7 @@ import { checkOwnVote, checkDurableBeforeSend } from "./promises.ts";
 import { checkFollowerProgress } from "./follower-progress.ts";
 import type { StepWorld } from "./steps/step.ts";
 import { StepMonitor } from "./steps/step-monitor.ts";
-import { checkNoLease, checkNoProposals, checkTarget } from "./transfers.ts";
+import { checkNoLease, checkNoProposals, checkTransferTarget } from "./transfers.ts";
 import { checkViewProgress } from "./view-progress.ts";
 import { VoteLedger } from "./vote-ledger.ts";
 
@@ -49,7 +49,7 @@ interface ObservedProcess {
   readonly node: NodeId;
   readonly core: RaftCore;
   /** The checker's own copy of the process's log, with a hash for each entry. */
-  readonly mirror: LogMirror;
+  readonly logMirror: LogMirror;
   readonly configurations: ConfigurationMirror;
   view: RaftView;
   lastApplied: LogIndex;
@@ -61,7 +61,7 @@ interface ObservedProcess {
    * Checks each step of the Raft core, that is, its handling of one input. Null if those checks are
    * off.
    */
-  steps: StepMonitor | null;
+  stepMonitor: StepMonitor | null;
 }
 
 export interface ClusterCheckerOptions {
@@ -89,13 +89,13 @@ export class ClusterChecker {
   readonly checksStore: boolean;
   readonly #elections = new ElectionLedger();
   readonly #votes = new VoteLedger();
-  readonly #logs = new LogMatching();
+  readonly #logMatching = new LogMatching();
   readonly #disks = new Map<NodeId, SimDisk>();
   readonly #nodesWithLostDisks = new Set<NodeId>();
   readonly #processes = new Map<NodeId, ObservedProcess>();
   readonly #readIds = new Map<NodeId, Set<RequestId>>();
   readonly #stepWorld: StepWorld = {
-    committedConfigurationAt: (index) => this.#configurationAt(index).configuration,
+    committedConfigurationAt: (index) => this.#committedConfigurationAt(index).configuration,
     hasLostEntries: (node) => this.#disks.get(node)?.hasLostEntries ?? true,
     voteOf: (term, voter) => this.#votes.voteOf(term, voter),
   };
@@ -105,7 +105,7 @@ export class ClusterChecker {
   /** Size of the largest entry sent so far. */
   #largestEntryBytes = 0;
   /** The committed configurations, oldest first. */
-  readonly #configurations: IndexedConfiguration[];
+  readonly #committedConfigurations: IndexedConfiguration[];
   /**
    * Uncommitted configurations that any server ever had. They are kept because a message in flight
    * may still carry one that is no longer in any log.
@@ -122,7 +122,7 @@ export class ClusterChecker {
     this.checksStore = checksStore;
     this.#coverage = coverage;
     this.#bounds = bounds;
-    this.#configurations = [{ index: startIndex, configuration: bootstrap }];
+    this.#committedConfigurations = [{ index: startIndex, configuration: bootstrap }];
   }
 
   /**
@@ -134,24 +134,26 @@ export class ClusterChecker {
     const processes = [...this.#processes.values()].filter(
       ({ node }) => disks.get(node) === this.#disks.get(node),
     );
-    const index = Math.max(
+    const inheritedCommitIndex = Math.max(
       ...[...disks.values()].flatMap((disk) => [
         disk.hardState.commitIndex,
         disk.snapshot.lastIncludedIndex,
       ]),
       ...processes.map(({ view }) => view.commitIndex),
     );
-    const { index: startIndex, configuration } = this.#configurationAt(0);
+    const { index: startIndex, configuration } = this.#committedConfigurationAt(0);
     const options = { startIndex, checksStore: false };
     const fork = new ClusterChecker(this.#coverage, configuration, this.#bounds, options);
-    fork.ledger.inherit(this.ledger, index);
-    fork.#configurations.push(...this.#configurations.slice(1).filter((one) => one.index <= index));
+    fork.ledger.inherit(this.ledger, inheritedCommitIndex);
+    fork.#committedConfigurations.push(
+      ...this.#committedConfigurations.slice(1).filter((one) => one.index <= inheritedCommitIndex),
+    );
     for (const [node, disk] of disks) fork.nodeAdded(node, disk);
     for (const observed of processes) {
       this.#processes.delete(observed.node);
       fork.#processes.set(observed.node, observed);
-      observed.mirror.committedHashAt = (at) => fork.ledger.chainHashAt(at);
-      if (observed.steps !== null) observed.steps.world = fork.#stepWorld;
+      observed.logMirror.committedHashAt = (at) => fork.ledger.chainHashAt(at);
+      if (observed.stepMonitor !== null) observed.stepMonitor.world = fork.#stepWorld;
     }
     return fork;
   }
@@ -170,7 +172,7 @@ export class ClusterChecker {
    * still be in flight.
    */
   possibleConfigurations(): readonly [Configuration, ...Configuration[]] {
-    const latest = this.#configurationAt(this.ledger.lastIndex);
+    const latest = this.#committedConfigurationAt(this.ledger.lastIndex);
     const inLogs = [...this.#processes.values()].flatMap(({ configurations }) =>
       configurations.allAfter(latest.index).map(({ configuration }) => configuration),
     );
@@ -194,25 +196,25 @@ export class ClusterChecker {
     const observed = {
       node,
       core,
-      mirror: new LogMirror((index) => this.ledger.chainHashAt(index)),
+      logMirror: new LogMirror((index) => this.ledger.chainHashAt(index)),
       configurations: new ConfigurationMirror(),
       view,
       lastApplied: core.view().lastApplied,
       isChangeRequested: false,
       transferTerm: null,
-      steps: null,
+      stepMonitor: null,
     };
     this.#processes.set(node, observed);
-    this.#observe(observed);
+    this.#checkProcess(observed);
   }
 
   /** Starts checking every step of `core`, which has just started. */
-  checkSteps(core: RaftCore, config: RaftConfig): void {
+  startCheckingSteps(core: RaftCore, config: RaftConfig): void {
     const observed = this.#processes.get(config.nodeId);
     if (observed === undefined) return;
-    const readIds = this.#readIds.get(config.nodeId) ?? new Set();
-    this.#readIds.set(config.nodeId, readIds);
-    observed.steps = new StepMonitor(core, { config, world: this.#stepWorld, readIds });
+    const usedReadIds = this.#readIds.get(config.nodeId) ?? new Set();
+    this.#readIds.set(config.nodeId, usedReadIds);
+    observed.stepMonitor = new StepMonitor(core, { config, world: this.#stepWorld, usedReadIds });
   }
 
   /** `node` has restored a snapshot that ends at `index`. */
@@ -239,7 +241,7 @@ export class ClusterChecker {
   /** The process of `node` has run a turn of its event loop. */
   turnEnded(node: NodeId): void {
     const observed = this.#processes.get(node);
-    if (observed !== undefined) this.#observe(observed);
+    if (observed !== undefined) this.#checkProcess(observed);
   }
 
   /**
@@ -273,7 +275,7 @@ export class ClusterChecker {
     // because the leader cannot know of that loss yet.
     const hadAllEntries = disk.chainHashAt(view.lastLogIndex) !== null;
     const lastIndex = hadAllEntries ? view.lastLogIndex : disk.lastIndex;
-    checkTarget(node, view, { to, lastIndex }, (index) => observed.core.entryAt(index));
+    checkTransferTarget(node, view, { to, lastIndex }, (index) => observed.core.entryAt(index));
   }
 
   /**
@@ -282,19 +284,19 @@ export class ClusterChecker {
    * because a restarted server refuses to vote for a while.
    */
   leaseHeld(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
-    checkLeaseRead(node, read, this.history.floor);
-    const committed = this.#configurationAt(commitIndex).configuration;
+    checkLeaseRead(node, read, this.history.highestSeenIndex);
+    const committed = this.#committedConfigurationAt(commitIndex).configuration;
     checkLeaseQuorum(
       node,
       [committed, configuration],
-      (id) => id === node || this.#processes.get(id)?.steps?.withholdsVote !== false,
+      (id) => id === node || this.#processes.get(id)?.stepMonitor?.withholdsVote !== false,
     );
   }
 
   becameDurable(node: NodeId, before: HardState, disk: SimDisk): void {
     checkDurableProgress(node, before, disk);
     this.#checkSnapshotPoint(node, disk);
-    this.#logs.entrySeen(
+    this.#logMatching.entrySeen(
       disk.lastIndex,
       disk.lastTerm,
       disk.chainHashAt(disk.lastIndex) ?? 0,
@@ -309,7 +311,7 @@ export class ClusterChecker {
     checkActiveConfiguration(
       node,
       { index, configuration },
-      this.#configurationAt(lastIncludedIndex),
+      this.#committedConfigurationAt(lastIncludedIndex),
     );
   }
 
@@ -317,7 +319,7 @@ export class ClusterChecker {
   applied(node: NodeId, entry: LogEntry, result: KvResult | null, stateHash: string): void {
     const observed = this.#processes.get(node);
     if (observed === undefined) return;
-    if (this.ledger.lastIndex < entry.index) this.#observe(observed);
+    if (this.ledger.lastIndex < entry.index) this.#checkProcess(observed);
     requireInvariant(
       entry.index === observed.lastApplied + 1,
       "State Machine Safety",
@@ -328,7 +330,7 @@ export class ClusterChecker {
     if (result !== null && this.checksStore) this.history.applied(node, entry, result);
   }
 
-  #observe(observed: ObservedProcess): void {
+  #checkProcess(observed: ObservedProcess): void {
     const { node, core, view: before } = observed;
     const view = core.view();
     checkState(core, view);
@@ -337,8 +339,8 @@ export class ClusterChecker {
     checkViewProgress(node, before, view);
     const previousConfiguration = this.#activeConfiguration(observed, before);
     this.#countSnapshotOverlaps(observed, before, view);
-    const added = this.#updateMirrors(observed, before, view);
-    this.#checkMembers(observed, before, view, added);
+    const addedConfigurations = this.#updateMirrors(observed, before, view);
+    this.#checkMembers(observed, before, view, addedConfigurations);
     observed.isChangeRequested = false;
     if (view.role === "leader") this.#checkLeader(observed, before, view);
     else if (before.role === "leader") this.#leaderDeposed(node, view);
@@ -349,7 +351,7 @@ export class ClusterChecker {
     if (this.ledger.lastIndex > previousCommitIndex) {
       this.#checkCommit(observed, view, previousConfiguration);
     }
-    observed.steps?.observed(view);
+    observed.stepMonitor?.updateViewAndCheckStep(view);
   }
 
   /**
@@ -357,14 +359,14 @@ export class ClusterChecker {
    * a conflicting log. This reads the old log, so call it before the log mirror is updated.
    */
   #countSnapshotOverlaps(
-    { core, mirror }: ObservedProcess,
+    { core, logMirror }: ObservedProcess,
     before: RaftView,
     view: RaftView,
   ): void {
     const { snapshotIndex, configurationIndex } = view;
     if (snapshotIndex === before.snapshotIndex) return;
     if (configurationIndex > snapshotIndex) this.#coverage.add("changesBehindSnapshots");
-    const replaced = mirror.entryAt(snapshotIndex);
+    const replaced = logMirror.entryAt(snapshotIndex);
     if (replaced !== null && replaced.term !== core.termAt(snapshotIndex)) {
       this.#coverage.add("snapshotsOverOtherLogs");
       if (before.configurationIndex > snapshotIndex) this.#coverage.add("snapshotsOverChanges");
@@ -372,11 +374,11 @@ export class ClusterChecker {
   }
 
   #updateMirrors(
-    { node, core, mirror, configurations }: ObservedProcess,
+    { node, core, logMirror, configurations }: ObservedProcess,
     before: RaftView,
     view: RaftView,
   ): readonly IndexedConfiguration[] {
-    const { truncatedFrom, newFrom } = mirror.update(
+    const { truncatedFrom, firstNewIndex } = logMirror.update(
       view.lastLogIndex,
       (index) => core.entryAt(index),
       view.firstLogIndex,
@@ -385,12 +387,12 @@ export class ClusterChecker {
       this.#coverage.add("truncations");
       checkLeaderAppendOnly(node, before, view, truncatedFrom);
     }
-    for (let index = newFrom; index <= mirror.lastIndex; index++) {
-      const term = mirror.entryAt(index)?.term ?? 0;
-      this.#logs.entrySeen(index, term, mirror.chainHashAt(index) ?? 0, node);
+    for (let index = firstNewIndex; index <= logMirror.lastIndex; index++) {
+      const term = logMirror.entryAt(index)?.term ?? 0;
+      this.#logMatching.entrySeen(index, term, logMirror.chainHashAt(index) ?? 0, node);
     }
-    const added = configurations.update(newFrom, mirror.lastIndex, (index) =>
-      mirror.entryAt(index),
+    const added = configurations.update(firstNewIndex, logMirror.lastIndex, (index) =>
+      logMirror.entryAt(index),
     );
     if (added.length > 0) {
       this.#proposedConfigurations = [...this.#proposedConfigurations, ...added].filter(
@@ -404,9 +406,9 @@ export class ClusterChecker {
     observed: ObservedProcess,
     before: RaftView,
     view: RaftView,
-    added: readonly IndexedConfiguration[],
+    addedConfigurations: readonly IndexedConfiguration[],
   ): void {
-    const { node, configurations, mirror } = observed;
+    const { node, configurations, logMirror } = observed;
     if (view.configurationIndex < before.configurationIndex) {
       this.#coverage.add("configurationsRolledBack");
     }
@@ -415,23 +417,24 @@ export class ClusterChecker {
     }
     const baseIndex = view.firstLogIndex - 1;
     const latest = configurations.lastAfter(baseIndex);
-    const changed = added.length > 0 || view.configurationIndex !== before.configurationIndex;
+    const changed =
+      addedConfigurations.length > 0 || view.configurationIndex !== before.configurationIndex;
     if (latest !== null && changed) {
       const { configurationIndex: index, configuration } = view;
       checkActiveConfiguration(node, { index, configuration }, latest);
     }
     if (view.role !== "leader" || before.role !== "leader") return;
     if (view.currentTerm !== before.currentTerm) return;
-    const base = this.#configurationAt(baseIndex);
-    for (const appended of added) {
+    const base = this.#committedConfigurationAt(baseIndex);
+    for (const appended of addedConfigurations) {
       if (!observed.isChangeRequested) this.#checkPromoted(observed, view, appended);
-      checkAppended({
+      checkAppendedConfiguration({
         leader: node,
         leaderTerm: view.currentTerm,
         before: configurations.lastBetween(baseIndex, appended.index) ?? base,
         appended,
         commitIndex: view.commitIndex,
-        commitTerm: mirror.entryAt(view.commitIndex)?.term ?? 0,
+        commitTerm: logMirror.entryAt(view.commitIndex)?.term ?? 0,
       });
     }
   }
@@ -449,7 +452,10 @@ export class ClusterChecker {
       () => `${node} campaigns although its disk is stalled`,
     );
     const { commitIndex } = view;
-    const known = [this.#configurationAt(commitIndex), ...configurations.allAfter(commitIndex)];
+    const known = [
+      this.#committedConfigurationAt(commitIndex),
+      ...configurations.allAfter(commitIndex),
+    ];
     checkCampaign(
       node,
       known.map(({ configuration }) => configuration),
@@ -459,30 +465,31 @@ export class ClusterChecker {
   #checkPromoted(
     { node, configurations }: ObservedProcess,
     view: RaftView,
-    to: IndexedConfiguration,
+    appended: IndexedConfiguration,
   ): void {
     const baseIndex = view.firstLogIndex - 1;
-    const base = this.#configurationAt(baseIndex);
-    const before = configurations.lastBetween(baseIndex, to.index) ?? base;
+    const base = this.#committedConfigurationAt(baseIndex);
+    const before = configurations.lastBetween(baseIndex, appended.index) ?? base;
     for (const id of before.configuration.staging) {
       const peer = view.peers.find((one) => one.id === id);
-      const stagedAt = configurations.stagedAt(id, to.index, { ...base, index: baseIndex });
+      const stagedAt = configurations.stagedAt(id, appended.index, { ...base, index: baseIndex });
       if (peer === undefined || stagedAt === null) continue;
-      if (to.configuration.voters.includes(id)) checkCaughtUp(node, stagedAt, peer);
+      if (appended.configuration.voters.includes(id)) checkCaughtUp(node, stagedAt, peer);
     }
   }
 
   /** The configuration that the process must use, according to its log. */
   #activeConfiguration({ configurations }: ObservedProcess, view: RaftView): Configuration {
     const baseIndex = view.firstLogIndex - 1;
-    const indexed = configurations.lastAfter(baseIndex) ?? this.#configurationAt(baseIndex);
+    const indexed =
+      configurations.lastAfter(baseIndex) ?? this.#committedConfigurationAt(baseIndex);
     return indexed.configuration;
   }
 
   /** The latest committed configuration up to `index`. */
-  #configurationAt(index: LogIndex): IndexedConfiguration {
+  #committedConfigurationAt(index: LogIndex): IndexedConfiguration {
     const upTo = Math.max(index, this.ledger.startIndex);
-    const indexed = this.#configurations.findLast((one) => one.index <= upTo);
+    const indexed = this.#committedConfigurations.findLast((one) => one.index <= upTo);
     if (indexed === undefined) throw new RangeError(`no configuration at ${index}`);
     return indexed;
   }
@@ -495,14 +502,14 @@ export class ClusterChecker {
   }
 
   #configurationCommitted({ index, data }: LogEntry): void {
-    const { configuration: before } = this.#configurationAt(index);
+    const { configuration: before } = this.#committedConfigurationAt(index);
     const configuration = decodeConfiguration(data);
     checkRetiredIds(index, before, configuration);
     checkOrigin(index, before, configuration);
     if (before.origin === undefined && configuration.origin !== undefined) {
       this.#coverage.add("originsMinted");
     }
-    this.#configurations.push({ index, configuration });
+    this.#committedConfigurations.push({ index, configuration });
     const isJoint = configuration.votersOutgoing.length > 0;
     if (isJoint) this.#coverage.add("configurationsEntered");
     else if (before.votersOutgoing.length > 0) this.#coverage.add("configurationsLeft");
@@ -525,35 +532,35 @@ export class ClusterChecker {
   }
 
   #checkLeader(observed: ObservedProcess, before: RaftView, view: RaftView): void {
-    const { node, core, mirror, transferTerm } = observed;
+    const { node, core, logMirror, transferTerm } = observed;
     if (before.role !== "leader" || before.currentTerm !== view.currentTerm) {
       this.#coverage.add("elections");
       this.#elections.leaderSeen(view.currentTerm, node);
-      this.ledger.leaderElected(node, view.currentTerm, (index) => mirror.chainHashAt(index));
+      this.ledger.leaderElected(node, view.currentTerm, (index) => logMirror.chainHashAt(index));
       const disk = this.#disks.get(node);
       if (disk !== undefined) checkOwnVote(node, view.currentTerm, disk);
     }
     if (transferTerm === view.currentTerm) checkNoLease(node, core.leaseReadIndex());
-    checkNoProposals(node, before, view, (index) => mirror.entryAt(index));
+    checkNoProposals(node, before, view, (index) => logMirror.entryAt(index));
     if (this.#bounds !== null) {
-      checkWindows(node, view, this.#bounds, this.#largestEntryBytes);
+      checkInFlightLimits(node, view, this.#bounds, this.#largestEntryBytes);
       if (view.lastLogIndex > before.lastLogIndex) {
-        checkUncommitted(node, view, this.#bounds, (index) => mirror.entryAt(index));
+        checkUncommitted(node, view, this.#bounds, (index) => logMirror.entryAt(index));
       }
     }
     for (const peer of view.peers) {
       const disk = this.#disks.get(peer.id);
       if (disk === undefined) continue;
-      const leaderHashAt = (index: LogIndex): number | null => mirror.chainHashAt(index);
+      const leaderHashAt = (index: LogIndex): number | null => logMirror.chainHashAt(index);
       checkFollowerProgress(node, view, peer, { leaderHashAt, peer: disk });
     }
   }
 
-  #recordCommit({ node, mirror }: ObservedProcess, view: RaftView, index: LogIndex): void {
-    const entry = mirror.entryAt(index);
-    const chainHash = mirror.chainHashAt(index);
+  #recordCommit({ node, logMirror }: ObservedProcess, view: RaftView, index: LogIndex): void {
+    const entry = logMirror.entryAt(index);
+    const chainHash = logMirror.chainHashAt(index);
     if (entry === null || chainHash === null) return;
-    const isFirst = this.ledger.committed(node, view.currentTerm, entry, chainHash);
+    const isFirst = this.ledger.recordCommit(node, view.currentTerm, entry, chainHash);
     if (isFirst) this.#coverage.add("entriesCommitted");
   }
 
@@ -563,16 +570,16 @@ export class ClusterChecker {
     view: RaftView,
     previousConfiguration: Configuration,
   ): void {
-    const { mirror } = observed;
+    const { logMirror } = observed;
     const index = view.commitIndex;
     checkCommitQuorum(
       index,
-      mirror.chainHashAt(index) ?? 0,
+      logMirror.chainHashAt(index) ?? 0,
       [previousConfiguration, this.#activeConfiguration(observed, view)],
       (id) => this.#disks.get(id)?.chainHashAt(index) ?? null,
     );
     if (view.role === "leader") {
-      checkCommitTerm(index, mirror.entryAt(index)?.term ?? 0, view.currentTerm);
+      checkCommitTerm(index, logMirror.entryAt(index)?.term ?? 0, view.currentTerm);
     }
   }
 }

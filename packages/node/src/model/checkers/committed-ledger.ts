@@ -52,17 +52,17 @@ export class CommittedLedger {
   }
 
   /** `node` commits `entry` in `term`. Returns whether it is the first node to do so. */
-  committed(node: NodeId, term: Term, entry: LogEntry, chainHash: number): boolean {
-    const known = this.#at(entry.index);
+  recordCommit(node: NodeId, term: Term, entry: LogEntry, chainHash: number): boolean {
+    const recorded = this.#at(entry.index);
     requireInvariant(
-      known === undefined || known.chainHash === chainHash,
+      recorded === undefined || recorded.chainHash === chainHash,
       "Committed Immutable",
       () =>
         `${node} committed entry ${entry.index} of term ${entry.term}, but the log up to there ` +
         "differs from the one committed earlier, whose entry has term " +
-        `${known?.entry.term ?? 0}`,
+        `${recorded?.entry.term ?? 0}`,
     );
-    if (known !== undefined) return false;
+    if (recorded !== undefined) return false;
     requireInvariant(
       entry.index === this.lastIndex + 1,
       "Committed Immutable",
@@ -80,28 +80,28 @@ export class CommittedLedger {
    * entries, and can never overwrite them.
    */
   leaderElected(node: NodeId, term: Term, chainHashAt: (index: LogIndex) => number | null): void {
-    const last = this.#entries.findLast(({ committedInTerm }) => committedInTerm < term);
-    if (last === undefined) return;
+    const lastRequired = this.#entries.findLast(({ committedInTerm }) => committedInTerm < term);
+    if (lastRequired === undefined) return;
     requireInvariant(
-      chainHashAt(last.entry.index) === last.chainHash,
+      chainHashAt(lastRequired.entry.index) === lastRequired.chainHash,
       "Leader Completeness",
       () =>
-        `${node} leads in term ${term} without the log up to entry ${last.entry.index}, which ` +
-        `was committed in term ${last.committedInTerm}`,
+        `${node} leads in term ${term} without the log up to entry ${lastRequired.entry.index}, which ` +
+        `was committed in term ${lastRequired.committedInTerm}`,
     );
   }
 
   /** `node` has applied `entry`. `stateHash` is the hash of its state afterwards. */
   applied(node: NodeId, entry: LogEntry, stateHash: string): void {
-    const known = this.#at(entry.index);
+    const recorded = this.#at(entry.index);
     requireInvariant(
-      known !== undefined && isSameEntry(known.entry, entry),
+      recorded !== undefined && isSameEntry(recorded.entry, entry),
       "State Machine Safety",
       () => `${node} applied an entry at ${entry.index} that is not the committed one`,
     );
-    known.stateHash ??= stateHash;
+    recorded.stateHash ??= stateHash;
     requireInvariant(
-      known.stateHash === stateHash,
+      recorded.stateHash === stateHash,
       "Determinism",
       () =>
         `the state of ${node} after entry ${entry.index} differs from that of the first node to ` +

@@ -14,15 +14,15 @@ export interface IndexedConfiguration {
 export class ConfigurationMirror {
   #configurations: IndexedConfiguration[] = [];
 
-  /** The log has changed from `newFrom` on. Returns the configurations that were added. */
+  /** The log has changed from `firstChangedIndex` on. Returns the configurations that were added. */
   update(
-    newFrom: LogIndex,
+    firstChangedIndex: LogIndex,
     lastIndex: LogIndex,
     entryAt: (index: LogIndex) => LogEntry | null,
   ): readonly IndexedConfiguration[] {
-    this.#configurations = this.#configurations.filter(({ index }) => index < newFrom);
+    this.#configurations = this.#configurations.filter(({ index }) => index < firstChangedIndex);
     const added: IndexedConfiguration[] = [];
-    for (let index = newFrom; index <= lastIndex; index++) {
+    for (let index = firstChangedIndex; index <= lastIndex; index++) {
       const entry = entryAt(index);
       if (entry?.kind !== "configuration") continue;
       added.push({ index, configuration: decodeConfiguration(entry.data) });
@@ -53,11 +53,11 @@ export class ConfigurationMirror {
    * the configuration at the start of this log.
    */
   stagedAt(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
-    let first: LogIndex | null = null;
+    let earliestStagedIndex: LogIndex | null = null;
     for (const indexed of [base, ...this.allAfter(base.index)].toReversed()) {
       if (indexed.index >= index) continue;
-      if (!indexed.configuration.staging.includes(id)) return first;
-      first = indexed.index;
+      if (!indexed.configuration.staging.includes(id)) return earliestStagedIndex;
+      earliestStagedIndex = indexed.index;
     }
     return null;
   }

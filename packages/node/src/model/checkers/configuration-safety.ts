@@ -23,7 +23,7 @@ export interface AppendedConfiguration {
  * Raft in 2015.
  * - Every quorum of the previous configuration overlaps every quorum of the next.
  */
-export function checkAppended(change: AppendedConfiguration): void {
+export function checkAppendedConfiguration(change: AppendedConfiguration): void {
   const { leader, leaderTerm, before, appended, commitIndex, commitTerm } = change;
   requireInvariant(
     before.index <= commitIndex,
@@ -51,14 +51,15 @@ export function checkAppended(change: AppendedConfiguration): void {
 /** The configuration in force is the latest in the log, committed or not (Raft §6). */
 export function checkActiveConfiguration(
   node: NodeId,
-  used: IndexedConfiguration,
+  active: IndexedConfiguration,
   latest: IndexedConfiguration,
 ): void {
   requireInvariant(
-    used.index === latest.index && describe(used.configuration) === describe(latest.configuration),
+    active.index === latest.index &&
+      describe(active.configuration) === describe(latest.configuration),
     "Configuration Safety",
     () =>
-      `${node} uses the configuration of entry ${used.index}, ${describe(used.configuration)}; ` +
+      `${node} uses the configuration of entry ${active.index}, ${describe(active.configuration)}; ` +
       `the latest is at ${latest.index}, ${describe(latest.configuration)}`,
   );
 }
@@ -69,7 +70,7 @@ export function checkActiveConfiguration(
  */
 export function checkCampaign(node: NodeId, configurations: readonly Configuration[]): void {
   requireInvariant(
-    configurations.some((one) => allVoters(one).includes(node)),
+    configurations.some((configuration) => allVoters(configuration).includes(node)),
     "Configuration Safety",
     () => `${node} campaigns, but is a voter in none of ${configurations.map(describe).join(", ")}`,
   );
@@ -117,15 +118,15 @@ export function checkOrigin(index: LogIndex, before: Configuration, after: Confi
 
 /**
  * Checks that a learner had caught up before the leader promoted it automatically (Diss. §4.2.1).
- * `stagedAt` is the index of the entry that marked the learner for promotion. Catching up begins
- * after that entry is appended, so the learner must have at least that entry.
+ * `stagingEntryIndex` is the index of the entry that marked the learner for promotion. Catching up
+ * begins after that entry is appended, so the learner must have at least that entry.
  */
-export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView): void {
+export function checkCaughtUp(leader: NodeId, stagingEntryIndex: LogIndex, peer: PeerView): void {
   requireInvariant(
-    peer.matchIndex >= stagedAt,
+    peer.matchIndex >= stagingEntryIndex,
     "Configuration Safety",
     () =>
-      `${leader} promoted ${peer.id}, which was staged at entry ${stagedAt} but has only ` +
+      `${leader} promoted ${peer.id}, which was staged at entry ${stagingEntryIndex} but has only ` +
       `${peer.matchIndex} entries`,
   );
 }
@@ -134,8 +135,8 @@ export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView
 export function quorumsOverlap(one: Configuration, other: Configuration): boolean {
   const ids = [...new Set([...allVoters(one), ...allVoters(other)])];
   for (let subsetMask = 0; subsetMask < 2 ** ids.length; subsetMask++) {
-    const isIn = (id: NodeId): boolean => ((subsetMask >> ids.indexOf(id)) & 1) === 1;
-    if (hasQuorum(one, isIn) && hasQuorum(other, (id) => !isIn(id))) return false;
+    const isInSubset = (id: NodeId): boolean => ((subsetMask >> ids.indexOf(id)) & 1) === 1;
+    if (hasQuorum(one, isInSubset) && hasQuorum(other, (id) => !isInSubset(id))) return false;
   }
   return true;
 }

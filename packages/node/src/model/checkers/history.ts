@@ -12,7 +12,7 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ModelChange } from "../store/model-store.ts";
 import {
   lastPositionIn,
-  indexAt,
+  entryIndexOfPosition,
   positionBefore,
   changePosition,
   withTimesOf,
@@ -31,7 +31,7 @@ export interface Operation {
    * The highest log index that any client had seen when this request was sent. The reply must
    * reflect at least this index.
    */
-  readonly floor: LogIndex;
+  readonly highestSeenIndex: LogIndex;
 }
 
 interface Version {
@@ -73,7 +73,7 @@ export class History {
    * newest session that the client knew to be expired when it first sent the change, or to 0. Here
    * a session is identified by the log index of the entry that opened it.
    */
-  readonly #uniqueChanges = new Map<string, LogIndex>();
+  readonly #knownExpiredSessionByUniqueChange = new Map<string, LogIndex>();
   /**
    * Changes that were committed after their session had ended, whether as the first attempt or as a
    * retry. Each maps to the newest such session.
@@ -93,7 +93,7 @@ export class History {
   }
 
   /** The highest log index that any client has seen. No reply to a later request may be older. */
-  get floor(): LogIndex {
+  get highestSeenIndex(): LogIndex {
     return this.#highestSeenIndex;
   }
 
@@ -113,7 +113,7 @@ export class History {
     command: (ChangeList | MixedChangeList) & CommandEnvelope,
   ): void {
     this.#changeCounts.set(entry.index, command.changes.length);
-    this.sessions.committed(entry, command);
+    this.sessions.recordCommitted(entry, command);
     for (const [at, change] of command.changes.entries()) {
       const data = encodeCommand(change, change);
       const timestampedChange = withTimesOf(command, change);
@@ -122,20 +122,20 @@ export class History {
         timestampedChange,
       );
     }
-    this.store.committed(entry, command, false);
+    this.store.recordCommitted(entry, command, false);
   }
 
   #commandCommitted(entry: LogEntry, command: DecodedCommand | null): void {
     if (command?.kind === "invalid") this.#invalidIndexes.add(entry.index);
-    const isFirst = command !== null && this.sessions.committed(entry, command);
-    const changes = this.store.committed(entry, command, isFirst);
+    const isFirstAttempt = command !== null && this.sessions.recordCommitted(entry, command);
+    const changes = this.store.recordCommitted(entry, command, isFirstAttempt);
     for (const change of changes) this.#keyChanged(change);
     if (command?.kind !== "put" && command?.kind !== "delete") return;
     const identity = identityOf(command, entry.data);
     if (command.session !== null) this.#checkSession(identity, command.session, entry.index);
-    const takesEffect = isFirst && !this.store.isConditionUnmet(entry.index);
-    if (isFirst && !takesEffect) this.#failedConditions.add(identity);
-    else if (command.session === null) this.#committedOnce(identity, entry.index);
+    const takesEffect = isFirstAttempt && !this.store.isConditionUnmet(entry.index);
+    if (isFirstAttempt && !takesEffect) this.#failedConditions.add(identity);
+    else if (command.session === null) this.#committedOutsideSession(identity, entry.index);
     else this.#committedInSession(identity, entry.index, takesEffect);
   }
 
@@ -165,30 +165,35 @@ export class History {
         `${node}: entry ${entry.index} has ${changeCount} changes and ${results.length} results`,
     );
     if (result.kind !== "changes") this.#commandApplied(node, entry, result);
-    for (const [at, one] of results.entries()) {
-      this.#commandApplied(node, { ...entry, index: changePosition(entry.index, at) }, one);
+    for (const [at, changeResult] of results.entries()) {
+      this.#commandApplied(
+        node,
+        { ...entry, index: changePosition(entry.index, at) },
+        changeResult,
+      );
     }
   }
 
   #commandApplied(node: NodeId, entry: LogEntry, result: KvResult): void {
-    this.sessions.applied(node, entry, result);
-    this.store.applied(node, entry, result);
+    this.sessions.checkApplied(node, entry, result);
+    this.store.checkAppliedResult(node, entry, result);
   }
 
   /** A command outside a session is never retried, so it must be committed at most once. */
-  #committedOnce(identity: string, index: LogIndex): void {
-    const first = this.#effectPositions.get(identity);
+  #committedOutsideSession(identity: string, index: LogIndex): void {
+    const earlierPosition = this.#effectPositions.get(identity);
     requireInvariant(
-      first === undefined,
+      earlierPosition === undefined,
       "Honest Outcomes",
-      () => `a command that was sent once is committed twice: at ${first ?? 0} and ${index}`,
+      () =>
+        `a command that was sent once is committed twice: at ${earlierPosition ?? 0} and ${index}`,
     );
     this.#recordEffect(identity, index);
   }
 
   /** Once a client has learned that its session expired, it sends no new change in that session. */
   #checkSession(identity: string, { sessionId }: SessionOperation, index: LogIndex): void {
-    const expiredSession = this.#uniqueChanges.get(identity) ?? 0;
+    const expiredSession = this.#knownExpiredSessionByUniqueChange.get(identity) ?? 0;
     // Session ids are random, so tell which session is newer by the indexes of the entries that
     // opened them.
     const openedAt = this.sessions.openedAt(sessionId);
@@ -207,14 +212,14 @@ export class History {
    * skipped, because another client may have sent an identical one.
    */
   #committedInSession(identity: string, index: LogIndex, takesEffect: boolean): void {
-    if (!this.#uniqueChanges.has(identity)) return;
-    const first = this.#effectPositions.get(identity);
-    if (first !== undefined) this.#onRetryCommitted();
+    if (!this.#knownExpiredSessionByUniqueChange.has(identity)) return;
+    const earlierPosition = this.#effectPositions.get(identity);
+    if (earlierPosition !== undefined) this.#onRetryCommitted();
     if (!takesEffect) return;
     requireInvariant(
-      first === undefined,
+      earlierPosition === undefined,
       "Exactly Once",
-      () => `a unique change took effect twice: at ${first ?? 0} and ${index}`,
+      () => `a unique change took effect twice: at ${earlierPosition ?? 0} and ${index}`,
     );
     this.#recordEffect(identity, index);
   }
@@ -233,7 +238,9 @@ export class History {
    * `expiredSession` is the newest session that its client knows to have expired; 0: none.
    */
   registerUnique({ command }: Operation, expiredSession: LogIndex = 0): void {
-    if (command !== null) this.#uniqueChanges.set(bytesText(command), expiredSession);
+    if (command !== null) {
+      this.#knownExpiredSessionByUniqueChange.set(bytesText(command), expiredSession);
+    }
   }
 
   /**
@@ -260,25 +267,28 @@ export class History {
    * reply says that a put created its key, or that a delete removed an existing key.
    */
   uniqueChangeAcknowledged(
-    { client, key, command, floor: highestSeenIndex }: Operation,
+    { client, key, command, highestSeenIndex }: Operation,
     index: LogIndex,
     changedExistence: boolean,
   ): void {
-    const first = command === null ? undefined : this.#effectPositions.get(bytesText(command));
+    const effectPosition =
+      command === null ? undefined : this.#effectPositions.get(bytesText(command));
     requireInvariant(
-      first !== undefined && indexAt(first) === index && index > highestSeenIndex,
+      effectPosition !== undefined &&
+        entryIndexOfPosition(effectPosition) === index &&
+        index > highestSeenIndex,
       "Acknowledged Writes Survive",
       () =>
         `a change of ${client}, sent when ${highestSeenIndex} was known, was acknowledged at ${index}; ` +
-        `it took effect at ${first ?? "no index"}`,
+        `it took effect at ${effectPosition ?? "no index"}`,
     );
-    const before = this.#valueAt(bytesText(key), positionBefore(first));
-    const isDelete = this.#valueAt(bytesText(key), first) === null;
+    const before = this.#valueAt(bytesText(key), positionBefore(effectPosition));
+    const isDelete = this.#valueAt(bytesText(key), effectPosition) === null;
     requireInvariant(
       changedExistence === (isDelete ? before !== null : before === null),
       "Exactly Once",
       () =>
-        `a change of ${client} at ${first} found ${before ?? "no key"}, but its reply disagrees`,
+        `a change of ${client} at ${effectPosition} found ${before ?? "no key"}, but its reply disagrees`,
     );
     this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
     this.onAcknowledged?.(key);
@@ -286,9 +296,9 @@ export class History {
 
   /** A client learned that the key was not at the revision that its change required. */
   conditionUnmet({ client, command }: Operation): void {
-    const text = command === null ? "" : bytesText(command);
+    const identity = command === null ? "" : bytesText(command);
     requireInvariant(
-      this.#failedConditions.has(text) && !this.#effectPositions.has(text),
+      this.#failedConditions.has(identity) && !this.#effectPositions.has(identity),
       "Honest Outcomes",
       () => `${client} was told that its condition did not hold; the log says otherwise`,
     );
@@ -309,15 +319,14 @@ export class History {
   }
 
   /** A client's write was acknowledged at `index`. */
-  writeAcknowledged(
-    { client, key, command, floor: highestSeenIndex }: Operation,
-    index: LogIndex,
-  ): void {
-    const at = command === null ? undefined : this.#effectPositions.get(bytesText(command));
+  writeAcknowledged({ client, key, command, highestSeenIndex }: Operation, index: LogIndex): void {
+    const effectPosition =
+      command === null ? undefined : this.#effectPositions.get(bytesText(command));
     requireInvariant(
-      at === index,
+      effectPosition === index,
       "Acknowledged Writes Survive",
-      () => `a write of ${client} was acknowledged at ${index}; the log has it at ${at ?? "none"}`,
+      () =>
+        `a write of ${client} was acknowledged at ${index}; the log has it at ${effectPosition ?? "none"}`,
     );
     requireInvariant(
       index > highestSeenIndex,
@@ -330,8 +339,8 @@ export class History {
   }
 
   /**
-   * A change in a session was acknowledged by the entry at `index`. `highestSeenIndex` is the highest index
-   * that any client had seen when the change was first sent.
+   * A change in a session was acknowledged by the entry at `index`. `highestSeenIndex` is the
+   * highest index that any client had seen when the change was first sent.
    */
   sessionChangeAcknowledged(
     change: {
@@ -342,13 +351,15 @@ export class History {
     index: LogIndex,
     result: KvResult,
   ): void {
-    const first = indexAt(this.sessions.acknowledged(change.sessionId, change.serial, result));
+    const effectIndex = entryIndexOfPosition(
+      this.sessions.checkAcknowledged(change.sessionId, change.serial, result),
+    );
     requireInvariant(
-      first > change.highestSeenIndex && first <= index,
+      effectIndex > change.highestSeenIndex && effectIndex <= index,
       "Exactly Once",
       () =>
         `a change sent when ${change.highestSeenIndex} was known, and acknowledged at ${index}, took ` +
-        `effect at ${first}`,
+        `effect at ${effectIndex}`,
     );
     this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
   }
@@ -356,19 +367,20 @@ export class History {
   /** A client learned that its write was not applied and never will be. */
   writeRefused({ client, command }: Operation): void {
     if (command === null) return;
-    const text = bytesText(command);
-    this.#refusedWrites.add(text);
-    const at = this.#effectPositions.get(text);
+    const identity = bytesText(command);
+    this.#refusedWrites.add(identity);
+    const effectPosition = this.#effectPositions.get(identity);
     requireInvariant(
-      at === undefined,
+      effectPosition === undefined,
       "Honest Outcomes",
-      () => `${client} was told that its write is not applied; it is committed at ${at ?? 0}`,
+      () =>
+        `${client} was told that its write is not applied; it is committed at ${effectPosition ?? 0}`,
     );
   }
 
   /** A client has read `value` (null: no such key) in the state after entry `appliedIndex`. */
   readAnswered(
-    { client, key, floor: highestSeenIndex }: Operation,
+    { client, key, highestSeenIndex }: Operation,
     appliedIndex: LogIndex,
     value: Uint8Array | null,
   ): void {

@@ -23,35 +23,37 @@ interface MonitoredProcess {
  */
 export class LeaseMonitor {
   readonly #node: NodeId;
-  readonly #stallMs: number;
+  readonly #stallThresholdMs: number;
   readonly #process: MonitoredProcess;
   #pausedAtMs = 0;
   #lastRound: Round = { term: 0, round: 0 };
   #lastRoundBeforeStall: Round = { term: 0, round: 0 };
 
-  /** A pause longer than `stallMs` counts as a stall, which the process can detect. */
-  constructor(node: NodeId, stallMs: number, process: MonitoredProcess) {
+  /** A pause longer than `stallThresholdMs` counts as a stall, which the process can detect. */
+  constructor(node: NodeId, stallThresholdMs: number, process: MonitoredProcess) {
     this.#node = node;
-    this.#stallMs = stallMs;
+    this.#stallThresholdMs = stallThresholdMs;
     this.#process = process;
   }
 
   messageSent(message: RaftMessage): void {
     if (message.type !== "AppendEntries") return;
     const { term, round } = message;
-    const { term: newest, round: last } = this.#lastRound;
-    if (term > newest || (term === newest && round > last)) this.#lastRound = { term, round };
+    const { term: lastTerm, round: lastRound } = this.#lastRound;
+    if (term > lastTerm || (term === lastTerm && round > lastRound)) {
+      this.#lastRound = { term, round };
+    }
   }
 
   /** Must be called before the process is paused. */
-  paused(): void {
+  beforePause(): void {
     if (!this.#process.isPaused) this.#pausedAtMs = this.#process.bootMs();
   }
 
   /** Must be called before the process resumes. */
-  resumed(): void {
+  beforeResume(): void {
     if (!this.#process.isPaused) return;
-    const isStall = this.#process.bootMs() - this.#pausedAtMs > this.#stallMs;
+    const isStall = this.#process.bootMs() - this.#pausedAtMs > this.#stallThresholdMs;
     if (isStall) this.#lastRoundBeforeStall = this.#lastRound;
   }
 

@@ -8,7 +8,7 @@ export interface LogChange {
   /** The first index whose entry was deleted or replaced by one of another term, or null. */
   readonly truncatedFrom: LogIndex | null;
   /** Entries from here on are new to the mirror. */
-  readonly newFrom: LogIndex;
+  readonly firstNewIndex: LogIndex;
 }
 
 /**
@@ -22,7 +22,7 @@ export class LogMirror {
   #baseIndex: LogIndex = 0;
   readonly #entries: LogEntry[] = [];
   /** Element i is the hash of the log up to index `#baseIndex + i`. */
-  readonly #chain: number[] = [EMPTY_CHAIN];
+  readonly #chainHashes: number[] = [EMPTY_CHAIN];
 
   /** `committedHashAt` supplies the hashes of the entries that snapshots have replaced. */
   constructor(committedHashAt: HashAt = () => null) {
@@ -36,7 +36,7 @@ export class LogMirror {
   /** Hash of the log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
     const offset = index - this.#baseIndex;
-    return offset < 0 ? this.committedHashAt(index) : (this.#chain[offset] ?? null);
+    return offset < 0 ? this.committedHashAt(index) : (this.#chainHashes[offset] ?? null);
   }
 
   entryAt(index: LogIndex): LogEntry | null {
@@ -52,7 +52,7 @@ export class LogMirror {
     entryAt: (index: LogIndex) => LogEntry | null,
     firstIndex: LogIndex = 1,
   ): LogChange {
-    this.#startAfter(firstIndex - 1);
+    this.#dropEntriesUpTo(firstIndex - 1);
     const previousLastIndex = this.lastIndex;
     let lastUnchangedIndex = Math.min(previousLastIndex, lastIndex);
     while (
@@ -62,7 +62,7 @@ export class LogMirror {
       lastUnchangedIndex--;
     }
     const dropped = this.#entries.splice(lastUnchangedIndex - this.#baseIndex);
-    this.#chain.length = lastUnchangedIndex - this.#baseIndex + 1;
+    this.#chainHashes.length = lastUnchangedIndex - this.#baseIndex + 1;
     let truncatedFrom = lastIndex < previousLastIndex ? lastIndex + 1 : null;
     for (let index = lastUnchangedIndex + 1; index <= lastIndex; index++) {
       const entry = entryAt(index);
@@ -75,20 +75,20 @@ export class LogMirror {
       if (replaced !== undefined && replaced.term !== entry.term) {
         truncatedFrom = Math.min(truncatedFrom ?? index, index);
       }
-      this.#chain.push(chainHash(this.#chain.at(-1) ?? UNKNOWN_CHAIN, entry));
+      this.#chainHashes.push(chainHash(this.#chainHashes.at(-1) ?? UNKNOWN_CHAIN, entry));
       this.#entries.push(entry);
     }
-    return { truncatedFrom, newFrom: lastUnchangedIndex + 1 };
+    return { truncatedFrom, firstNewIndex: lastUnchangedIndex + 1 };
   }
 
   /** Drops the entries up to `index`, because a snapshot has replaced them. */
-  #startAfter(index: LogIndex): void {
+  #dropEntriesUpTo(index: LogIndex): void {
     if (index === this.#baseIndex) return;
     const hash = this.committedHashAt(index) ?? this.chainHashAt(index) ?? UNKNOWN_CHAIN;
     const count = index - this.#baseIndex;
     this.#entries.splice(0, count);
-    this.#chain.splice(0, count + 1, hash);
-    this.#chain.length = this.#entries.length + 1;
+    this.#chainHashes.splice(0, count + 1, hash);
+    this.#chainHashes.length = this.#entries.length + 1;
     this.#baseIndex = index;
   }
 }

@@ -21,10 +21,10 @@ export function checkDurableBeforeSend(
 ): void {
   switch (message.type) {
     case "RequestVote":
-      requireVote(node, message.term, node, disk);
+      requireVoteOnDisk(node, message.term, node, disk);
       break;
     case "RequestVoteReply":
-      if (message.voteGranted) requireVote(node, message.term, to, disk);
+      if (message.voteGranted) requireVoteOnDisk(node, message.term, to, disk);
       break;
     case "AppendEntriesReply":
       if (!message.success) break;
@@ -35,7 +35,7 @@ export function checkDurableBeforeSend(
           `${node} acknowledged entries up to ${message.matchIndex} to ${to}, but its disk ` +
           `ends at ${disk.lastIndex}`,
       );
-      requireTerm(node, message.term, disk);
+      requireTermOnDisk(node, message.term, disk);
       break;
     case "InstallSnapshotReply":
       if (!message.installed) break;
@@ -46,7 +46,7 @@ export function checkDurableBeforeSend(
           `${node} acknowledged the snapshot at ${message.lastIncludedIndex} to ${to}, but its ` +
           `disk ends at ${disk.lastIndex}`,
       );
-      requireTerm(node, message.term, disk);
+      requireTermOnDisk(node, message.term, disk);
       break;
     case "AppendEntries":
     case "InstallSnapshot":
@@ -61,12 +61,12 @@ export function checkDurableBeforeSend(
 
 /** A leader has counted its own vote, so that vote must be on its disk (Raft §5.2, Diss. §3.8). */
 export function checkOwnVote(leader: NodeId, term: number, disk: DurableView): void {
-  requireVote(leader, term, leader, disk);
+  requireVoteOnDisk(leader, term, leader, disk);
 }
 
-function requireVote(node: NodeId, term: number, candidate: NodeId, disk: DurableView): void {
+function requireVoteOnDisk(node: NodeId, term: number, candidate: NodeId, disk: DurableView): void {
   const { currentTerm, votedFor } = disk.hardState;
-  requireTerm(node, term, disk);
+  requireTermOnDisk(node, term, disk);
   requireInvariant(
     currentTerm > term || votedFor === candidate,
     "Durability Before Promise",
@@ -74,7 +74,7 @@ function requireVote(node: NodeId, term: number, candidate: NodeId, disk: Durabl
   );
 }
 
-function requireTerm(node: NodeId, term: number, disk: DurableView): void {
+function requireTermOnDisk(node: NodeId, term: number, disk: DurableView): void {
   requireInvariant(
     disk.hardState.currentTerm >= term,
     "Durability Before Promise",

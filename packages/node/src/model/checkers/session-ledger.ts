@@ -1,7 +1,7 @@
 import type { EntryId, LogEntry, LogIndex, NodeId, SessionOperation } from "@quorate/wire";
 import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import { indexAt } from "./change-position.ts";
+import { entryIndexOfPosition } from "./change-position.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 interface OpenSession {
@@ -19,7 +19,7 @@ interface OpenSession {
  * - `dropped`: the client has already acknowledged this serial number, so its result is gone.
  * - `expired`: the session has ended.
  */
-type Verdict =
+type ExpectedOutcome =
   | { readonly kind: "first" }
   | { readonly kind: "repeat"; readonly of: EntryId }
   | { readonly kind: "dropped" | "expired" };
@@ -31,14 +31,14 @@ type Verdict =
  */
 export class SessionLedger {
   readonly #sessions = new Map<number, OpenSession>();
-  readonly #verdicts = new Map<LogIndex, Verdict>();
-  readonly #results = new Map<LogIndex, KvResult>();
-  readonly #effectIndexes = new Map<string, LogIndex>();
-  readonly #openedAt = new Map<number, LogIndex>();
+  readonly #expectedOutcomes = new Map<LogIndex, ExpectedOutcome>();
+  readonly #originalResults = new Map<LogIndex, KvResult>();
+  readonly #effectIndexBySessionSerial = new Map<string, LogIndex>();
+  readonly #openingIndexBySession = new Map<number, LogIndex>();
   #clusterTimeMs = 0;
 
   /** Records the next committed command. Returns whether it is a write that takes effect. */
-  committed({ index, term }: LogEntry, command: DecodedCommand): boolean {
+  recordCommitted({ index, term }: LogEntry, command: DecodedCommand): boolean {
     if (command.kind === "invalid") return false;
     this.#clusterTimeMs = Math.max(this.#clusterTimeMs, command.clusterTimeMs);
     for (const [id, { lastActiveMs, ttlMs }] of this.#sessions) {
@@ -46,7 +46,9 @@ export class SessionLedger {
     }
     switch (command.kind) {
       case "openSession":
-        if (command.sessionId !== undefined) this.#openedAt.set(command.sessionId, index);
+        if (command.sessionId !== undefined) {
+          this.#openingIndexBySession.set(command.sessionId, index);
+        }
         this.#sessions.set(command.sessionId ?? index, {
           ttlMs: command.ttlMs,
           lastActiveMs: this.#clusterTimeMs,
@@ -69,14 +71,16 @@ export class SessionLedger {
       case "leaseGrant":
       case "leaseRevoke": {
         if (command.session === null) return true;
-        const verdict = this.#classify({ index, term }, command.session);
-        this.#verdicts.set(index, verdict);
-        return verdict.kind === "first";
+        const expected = this.#classifyAndUpdateSession({ index, term }, command.session);
+        this.#expectedOutcomes.set(index, expected);
+        return expected.kind === "first";
       }
       case "application":
         // An application command renews its session. Its deduplication is checked by the simulated
         // application, not here.
-        if (command.session !== null) this.#classify({ index, term }, command.session);
+        if (command.session !== null) {
+          this.#classifyAndUpdateSession({ index, term }, command.session);
+        }
         return false;
       case "changes":
       case "mixedChanges":
@@ -91,28 +95,28 @@ export class SessionLedger {
   }
 
   /** Checks the result that `node` got from applying a committed entry against the expected outcome. */
-  applied(node: NodeId, { index, term }: LogEntry, result: KvResult): void {
-    const verdict = this.#verdicts.get(index);
-    if (verdict === undefined) return;
+  checkApplied(node: NodeId, { index, term }: LogEntry, result: KvResult): void {
+    const expected = this.#expectedOutcomes.get(index);
+    if (expected === undefined) return;
     const { kind } = result;
     const wasExecuted = "at" in result || kind === "refusal";
-    if (verdict.kind === "first" && wasExecuted && !this.#results.has(index)) {
-      this.#results.set(index, result);
+    if (expected.kind === "first" && wasExecuted && !this.#originalResults.has(index)) {
+      this.#originalResults.set(index, result);
     }
-    const firstEntry = verdict.kind === "repeat" ? verdict.of : { index, term };
-    const original = this.#results.get(firstEntry.index);
+    const firstEntry = expected.kind === "repeat" ? expected.of : { index, term };
+    const original = this.#originalResults.get(firstEntry.index);
     const isExpectedResult =
-      verdict.kind === "expired"
+      expected.kind === "expired"
         ? kind === "sessionExpired"
-        : verdict.kind === "dropped"
+        : expected.kind === "dropped"
           ? kind === "serialDropped"
-          : isCompacted(result) ||
+          : isRetryAfterCompaction(result) ||
             (wasExecuted && belongsTo(result, firstEntry) && isSameResult(result, original));
     requireInvariant(
       isExpectedResult,
       "Exactly Once",
       () =>
-        `${node}: entry ${index} is ${JSON.stringify(verdict)} of its session, but the result is ` +
+        `${node}: entry ${index} is ${JSON.stringify(expected)} of its session, but the result is ` +
         `${JSON.stringify(result)}, not ${JSON.stringify(original ?? null)}`,
     );
   }
@@ -122,48 +126,51 @@ export class SessionLedger {
    * session's id was that index.
    */
   openedAt(sessionId: number): LogIndex {
-    return this.#openedAt.get(sessionId) ?? sessionId;
+    return this.#openingIndexBySession.get(sessionId) ?? sessionId;
   }
 
   /** Whether the change at this index came after the end of its session. */
   isAfterSessionEnd(index: LogIndex): boolean {
-    return this.#verdicts.get(index)?.kind === "expired";
+    return this.#expectedOutcomes.get(index)?.kind === "expired";
   }
 
   /** The index at which the change with this serial number took effect, or null. */
   effectIndexOf(sessionId: number, serial: number): LogIndex | null {
-    return this.#effectIndexes.get(`${sessionId}/${serial}`) ?? null;
+    return this.#effectIndexBySessionSerial.get(`${sessionId}/${serial}`) ?? null;
   }
 
   /**
    * Checks that the reply that a client got matches the result of the change's only execution.
    * Returns the log index of that execution.
    */
-  acknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
-    const first = this.effectIndexOf(sessionId, serial);
-    const original = first === null ? undefined : this.#results.get(first);
+  checkAcknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
+    const effectIndex = this.effectIndexOf(sessionId, serial);
+    const original = effectIndex === null ? undefined : this.#originalResults.get(effectIndex);
     requireInvariant(
-      first !== null &&
+      effectIndex !== null &&
         original !== undefined &&
-        (isCompacted(result) || isSameResult(original, result)),
+        (isRetryAfterCompaction(result) || isSameResult(original, result)),
       "Exactly Once",
       () =>
         `serial ${serial} of session ${sessionId} got the reply ${JSON.stringify(result)}, but ` +
-        `its result was ${JSON.stringify(original ?? null)} at ${first ?? "no index"}`,
+        `its result was ${JSON.stringify(original ?? null)} at ${effectIndex ?? "no index"}`,
     );
-    return first;
+    return effectIndex;
   }
 
-  #classify(entry: EntryId, { sessionId, serial, ackedBelow }: SessionOperation): Verdict {
+  #classifyAndUpdateSession(
+    entry: EntryId,
+    { sessionId, serial, ackedBelow }: SessionOperation,
+  ): ExpectedOutcome {
     const session = this.#sessions.get(sessionId);
     if (session === undefined) return { kind: "expired" };
     session.lastActiveMs = this.#clusterTimeMs;
     session.ackedBelow = Math.max(session.ackedBelow, ackedBelow);
     if (serial < session.ackedBelow) return { kind: "dropped" };
-    const of = session.entryBySerial.get(serial);
-    if (of !== undefined) return { kind: "repeat", of };
+    const originalEntry = session.entryBySerial.get(serial);
+    if (originalEntry !== undefined) return { kind: "repeat", of: originalEntry };
     session.entryBySerial.set(serial, entry);
-    this.#effectIndexes.set(`${sessionId}/${serial}`, entry.index);
+    this.#effectIndexBySessionSerial.set(`${sessionId}/${serial}`, entry.index);
     return { kind: "first" };
   }
 }
@@ -181,10 +188,13 @@ function isSameResult(one: KvResult, other: KvResult | undefined): boolean {
 
 /** Whether the result belongs to this entry. True if the result names no entry. */
 function belongsTo(result: KvResult, { index, term }: EntryId): boolean {
-  return !("at" in result) || (result.at.index === indexAt(index) && result.at.term === term);
+  return (
+    !("at" in result) ||
+    (result.at.index === entryIndexOfPosition(index) && result.at.term === term)
+  );
 }
 
 /** Whether this is the reply to a retry whose original transaction has since been compacted. */
-function isCompacted(result: KvResult): boolean {
+function isRetryAfterCompaction(result: KvResult): boolean {
   return result.kind === "refusal" && result.refusal.outcome === "unknown";
 }

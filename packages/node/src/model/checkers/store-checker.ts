@@ -7,7 +7,7 @@ import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { ChangeSelection } from "../../kv/mvcc/change-lister.ts";
 import { expectedHistory } from "../store/model-history.ts";
 import type { ModelChange } from "../store/model-store.ts";
-import { textOf } from "../store/model-store.ts";
+import { toByteText } from "../store/model-store.ts";
 import type { ModelState } from "../store/store-model.ts";
 import { StoreModel } from "../store/store-model.ts";
 import { readAll, restoreInto } from "../store/whole-snapshot.ts";
@@ -17,7 +17,7 @@ import { requireInvariant } from "./invariant-violation.ts";
 const FULL_CHECK_INTERVAL = 64;
 const CHUNK_BYTES = 64 * 1024;
 
-const EVERYTHING: RangeSelection = {
+const ALL_KEYS_SELECTION: RangeSelection = {
   key: Uint8Array.of(0),
   rangeEnd: Uint8Array.of(0),
   revision: 0,
@@ -33,8 +33,8 @@ const EVERYTHING: RangeSelection = {
 };
 
 const ALL_CHANGES = {
-  key: EVERYTHING.key,
-  rangeEnd: EVERYTHING.rangeEnd,
+  key: ALL_KEYS_SELECTION.key,
+  rangeEnd: ALL_KEYS_SELECTION.rangeEnd,
   fromRevision: 0,
   toRevision: 0,
   cursor: null,
@@ -49,15 +49,15 @@ export class StoreChecker {
   /** The changes of entries up to this index have been checked. */
   #checkedIndex = 0;
   /** The newest compaction revision at which `#checkSnapshot` has run. */
-  #savedCompactRevision = -1;
+  #compactRevisionAtLastSnapshotCheck = -1;
 
   /** Records the next committed entry. Returns its changes. */
-  committed(
+  recordCommitted(
     entry: LogEntry,
     command: DecodedCommand | null,
     takesEffect: boolean,
   ): readonly ModelChange[] {
-    return this.model.committed(entry, command, takesEffect);
+    return this.model.applyCommitted(entry, command, takesEffect);
   }
 
   /** Whether the entry at `index` is a conditional write whose condition failed. */
@@ -67,7 +67,7 @@ export class StoreChecker {
   }
 
   /** Checks the result that `node` got from applying a committed entry against the model. */
-  applied(node: NodeId, { index }: LogEntry, result: KvResult): void {
+  checkAppliedResult(node: NodeId, { index }: LogEntry, result: KvResult): void {
     const { outcome, revision } = this.model.stateAt(index);
     if (outcome === null) return;
     const matchesModel =
@@ -101,8 +101,8 @@ export class StoreChecker {
         `${node} is at revision ${machine.revision} after entry ${index}, and can be read from ` +
         `${machine.compactRevision} on; the model has ${revision} and ${compactRevision}`,
     );
-    if (compactRevision > this.#savedCompactRevision && hasFeature(machine, "mvcc")) {
-      this.#savedCompactRevision = compactRevision;
+    if (compactRevision > this.#compactRevisionAtLastSnapshotCheck && hasFeature(machine, "mvcc")) {
+      this.#compactRevisionAtLastSnapshotCheck = compactRevision;
       this.#checkSnapshot(node, index, machine);
     }
     const isFullCheck = isRestored || index % FULL_CHECK_INTERVAL === 0;
@@ -111,9 +111,11 @@ export class StoreChecker {
     // stores.
     if (!isFullCheck && index <= this.#checkedIndex) return;
     this.#checkedIndex = Math.max(this.#checkedIndex, index);
-    const before = this.model.stateAt(index - 1).revision;
+    const previousRevision = this.model.stateAt(index - 1).revision;
     const { historyCompleteFrom } = this.model;
-    const from = isFullCheck ? Math.max(compactRevision, historyCompleteFrom) : before + 1;
+    const from = isFullCheck
+      ? Math.max(compactRevision, historyCompleteFrom)
+      : previousRevision + 1;
     if (from <= revision) this.#checkChanges(node, machine, from, revision);
     if (!isFullCheck) return;
     // Check the oldest readable revision and the current one.
@@ -122,14 +124,14 @@ export class StoreChecker {
       if (at > 0 && at <= revision) this.#checkState(node, machine, at);
     }
     if (index === this.model.lastIndex) this.#checkLeases(node, machine);
-    this.#sampleHistory(node, machine);
+    this.#checkHistoryOccasionally(node, machine);
   }
 
   /**
    * Checks the history listing at every fourth revision only, because this costs as much as the
    * other checks together.
    */
-  #sampleHistory(node: NodeId, machine: KvStateMachine): void {
+  #checkHistoryOccasionally(node: NodeId, machine: KvStateMachine): void {
     const { revision } = machine;
     if (revision % 4 > 0) return;
     const isOldestFirst = revision % 8 === 0;
@@ -169,7 +171,10 @@ export class StoreChecker {
     );
   }
 
-  /** A range at `requestedRevision` must be refused exactly if that revision is compacted or in the future. */
+  /**
+   * A range at `requestedRevision` must be refused exactly if that revision is compacted or in the
+   * future.
+   */
   checkRangeRefusal(
     client: string,
     requestedRevision: number,
@@ -190,7 +195,7 @@ export class StoreChecker {
   }
 
   /** Checks the reply to a range read at `revision`. */
-  rangeAnswered(
+  checkRangeReply(
     client: string,
     selection: RangeSelection,
     revision: number,
@@ -237,7 +242,7 @@ export class StoreChecker {
   }
 
   #checkState(node: NodeId, machine: KvStateMachine, revision: number): void {
-    const expected = this.model.select(EVERYTHING, revision).kvs;
+    const expected = this.model.select(ALL_KEYS_SELECTION, revision).kvs;
     const actual = toPlain(readEverything(machine, revision));
     requireInvariant(
       isDeepStrictEqual(actual, expected),
@@ -262,8 +267,8 @@ export class StoreChecker {
 /** All records at `revision`, read page by page, or the code of the refusal. */
 function readEverything(machine: KvStateMachine, revision: number): unknown[] | string {
   const kvs: unknown[] = [];
-  for (let rest: KeyRange | null = EVERYTHING; rest !== null;) {
-    const page = machine.readRange({ ...EVERYTHING, ...rest, revision });
+  for (let rest: KeyRange | null = ALL_KEYS_SELECTION; rest !== null;) {
+    const page = machine.readRange({ ...ALL_KEYS_SELECTION, ...rest, revision });
     if ("code" in page) return page.code;
     kvs.push(...page.kvs);
     ({ rest } = page);
@@ -285,7 +290,7 @@ function readHistory(machine: KvStateMachine, selection: ChangeSelection): unkno
 
 /** Converts bytes to text and records to plain objects. */
 export function toPlain(value: unknown): unknown {
-  if (value instanceof Uint8Array) return textOf(value);
+  if (value instanceof Uint8Array) return toByteText(value);
   if (Array.isArray(value)) return value.map(toPlain);
   if (value === null || typeof value !== "object" || value instanceof Map) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, toPlain(field)]));

@@ -7,7 +7,7 @@ import { requireInvariant } from "./invariant-violation.ts";
  * the cluster would give up its leader for a server that cannot be elected. `lastIndex` is the last
  * index on the target's disk.
  */
-export function checkTarget(
+export function checkTransferTarget(
   leader: NodeId,
   view: RaftView,
   { to, lastIndex }: { readonly to: NodeId; readonly lastIndex: LogIndex },

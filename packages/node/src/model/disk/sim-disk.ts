@@ -36,7 +36,7 @@ export class SimDisk {
   #baseEntry: EntryId = { index: 0, term: 0 };
   #entries: LogEntry[] = [];
   /** Element i is the hash of the log up to index `#baseEntry.index + i`. */
-  #chain: number[] = [EMPTY_CHAIN];
+  #chainHashes: number[] = [EMPTY_CHAIN];
   #hardState: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
   /**
    * Where the log ended before damage truncated it, or null. The node votes only for candidates
@@ -59,7 +59,7 @@ export class SimDisk {
     onDurable: OnDurable,
     committedHashAt: HashAt = () => null,
   ) {
-    this.#snapshot = emptyPoint(configuration);
+    this.#snapshot = emptySnapshotPoint(configuration);
     this.#onDurable = onDurable;
     this.#committedHashAt = committedHashAt;
   }
@@ -106,7 +106,7 @@ export class SimDisk {
   chainHashAt(index: LogIndex): number | null {
     const offset = index - this.#baseEntry.index;
     if (offset < 0) return this.#committedHashAt(index);
-    return this.#chain[offset] ?? this.#lostEntryHashes.get(index) ?? null;
+    return this.#chainHashes[offset] ?? this.#lostEntryHashes.get(index) ?? null;
   }
 
   /** Writes a batch to the page cache. It is not durable yet. */
@@ -125,11 +125,11 @@ export class SimDisk {
   }
 
   /**
-   * Simulates a power cut in which the oldest `survivors` unsynced batches had reached the disk.
-   * Returns the number of batches lost.
+   * Simulates a power cut in which the oldest `survivingBatchCount` unsynced batches had reached
+   * the disk. Returns the number of batches lost.
    */
-  crash(survivors: number): number {
-    this.sync(survivors);
+  crash(survivingBatchCount: number): number {
+    this.sync(survivingBatchCount);
     return this.#unsynced.splice(0).length;
   }
 
@@ -164,7 +164,7 @@ export class SimDisk {
     const lastIndex = beforeFirst.index + entries.length;
     this.damage(lastIndex + 1);
     this.#entries.splice(0, beforeFirst.index - this.#baseEntry.index);
-    this.#chain.splice(0, beforeFirst.index - this.#baseEntry.index);
+    this.#chainHashes.splice(0, beforeFirst.index - this.#baseEntry.index);
     this.#baseEntry = beforeFirst;
     this.#voteFloor = voteFloor;
   }
@@ -172,10 +172,10 @@ export class SimDisk {
   /** Erases everything, leaving a new disk for a server that starts with `configuration`. */
   wipe(configuration: Configuration): void {
     this.#unsynced.length = 0;
-    this.#snapshot = emptyPoint(configuration);
+    this.#snapshot = emptySnapshotPoint(configuration);
     this.#baseEntry = { index: 0, term: 0 };
     this.#entries = [];
-    this.#chain = [EMPTY_CHAIN];
+    this.#chainHashes = [EMPTY_CHAIN];
     this.#hardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
     this.#voteFloor = null;
     this.#lostEntryHashes.clear();
@@ -203,7 +203,7 @@ export class SimDisk {
     copy.#snapshot = disk.#snapshot;
     copy.#baseEntry = disk.#baseEntry;
     copy.#entries = [...disk.#entries];
-    copy.#chain = [...disk.#chain];
+    copy.#chainHashes = [...disk.#chainHashes];
     copy.#hardState = disk.#hardState;
     copy.#voteFloor = disk.#voteFloor;
     return copy;
@@ -226,12 +226,12 @@ export class SimDisk {
 
   #apply({ batch, entries }: WrittenBatch): void {
     const before = this.#hardState;
-    if (batch.snapshot !== undefined) this.#switchTo(batch.snapshot);
+    if (batch.snapshot !== undefined) this.#switchToSnapshot(batch.snapshot);
     if (batch.hardState !== null) this.#hardState = batch.hardState;
     for (const [offset, entry] of decodeEntries(entries).entries()) {
       if (offset === 0) this.#truncateFrom(entry.index);
       assert(entry.index === this.lastIndex + 1, `a gap before entry ${entry.index}`);
-      this.#chain.push(chainHash(this.#chain.at(-1) ?? UNKNOWN_CHAIN, entry));
+      this.#chainHashes.push(chainHash(this.#chainHashes.at(-1) ?? UNKNOWN_CHAIN, entry));
       this.#entries.push(entry);
     }
     if (batch.clearsVoteFloor === true) {
@@ -241,7 +241,7 @@ export class SimDisk {
     this.#onDurable(before, this);
   }
 
-  #switchTo({ point, beforeFirst, keepsLog }: SnapshotSwitch): void {
+  #switchToSnapshot({ point, beforeFirst, keepsLog }: SnapshotSwitch): void {
     const { index } = beforeFirst;
     assert(index >= this.#baseEntry.index, "the start of the log went back");
     assert(index <= point.lastIncludedIndex, "the log begins after a gap");
@@ -249,10 +249,10 @@ export class SimDisk {
     if (keepsLog) {
       assert(index <= this.lastIndex, "a log that is kept ends before it begins");
       this.#entries.splice(0, index - this.#baseEntry.index);
-      this.#chain.splice(0, index - this.#baseEntry.index);
+      this.#chainHashes.splice(0, index - this.#baseEntry.index);
     } else {
       this.#entries = [];
-      this.#chain = [this.#committedHashAt(index) ?? UNKNOWN_CHAIN];
+      this.#chainHashes = [this.#committedHashAt(index) ?? UNKNOWN_CHAIN];
     }
     this.#baseEntry = beforeFirst;
   }
@@ -262,10 +262,10 @@ export class SimDisk {
     const kept = index - 1 - this.#baseEntry.index;
     assert(kept >= 0, `entry ${index} would overwrite an entry that a snapshot covers`);
     this.#entries.length = kept;
-    this.#chain.length = kept + 1;
+    this.#chainHashes.length = kept + 1;
   }
 }
 
-function emptyPoint(configuration: Configuration): SnapshotPoint {
+function emptySnapshotPoint(configuration: Configuration): SnapshotPoint {
   return { lastIncludedIndex: 0, lastIncludedTerm: 0, configuration, configurationIndex: 0 };
 }

@@ -49,8 +49,8 @@ export interface ServerSetup {
   readonly configuration: Configuration;
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
-  readonly diskPace: DiskPace;
-  readonly isChecked: boolean;
+  readonly diskPace: DiskWriteTiming;
+  readonly checksInvariants: boolean;
 }
 
 /**
@@ -59,7 +59,7 @@ export interface ServerSetup {
  * - `whenSettled`: when the test runs the cluster until it is idle.
  * - `whenTold`: only when the test calls `finishWrite`.
  */
-export type DiskPace = "atOnce" | "whenSettled" | "whenTold";
+export type DiskWriteTiming = "atOnce" | "whenSettled" | "whenTold";
 
 /** A write of a snapshot file, or of a log batch. */
 export type WriteKind = "file" | "batch";
@@ -69,7 +69,7 @@ interface ServerProcess {
   readonly machine: KvStateMachine;
   lastApplied: LogIndex;
   isRestoring: boolean;
-  batch: PersistBatch | null;
+  inFlightBatch: PersistBatch | null;
   /** Messages that must not be sent until their log batch is durable. */
   deferredMessages: DeferredEnvelope[];
   /** Callbacks that each complete one pending snapshot operation: writing, receiving or restoring. */
@@ -83,14 +83,14 @@ interface ServerProcess {
 export class ClusterServer {
   readonly id: NodeId;
   readonly disk: SimDisk;
-  diskPace: DiskPace;
+  diskPace: DiskWriteTiming;
   isUp = false;
   readonly #setup: ServerSetup;
   readonly #observer: ServerObserver;
   readonly #checker: ClusterChecker | null;
   /** Snapshots, each stored as the single message that carries it to a follower. */
   readonly #snapshotFiles = new Map<LogIndex, InstallSnapshot>();
-  #snapshotIndex: LogIndex = 0;
+  #lastCheckedSnapshotIndex: LogIndex = 0;
   #process: ServerProcess;
 
   constructor(setup: ServerSetup, observer: ServerObserver) {
@@ -99,12 +99,12 @@ export class ClusterServer {
     this.#setup = setup;
     this.#observer = observer;
     const { checker } = observer;
-    this.#checker = setup.isChecked ? checker : null;
+    this.#checker = setup.checksInvariants ? checker : null;
     this.disk = new SimDisk(
       setup.configuration,
       (before, disk) => {
         this.#checker?.becameDurable(this.id, before, disk);
-        this.#checkSnapshot();
+        this.#assertSnapshotDurable();
       },
       (index) => checker.ledger.chainHashAt(index),
     );
@@ -132,7 +132,9 @@ export class ClusterServer {
   isWriting(kind: WriteKind): boolean {
     return (
       this.isUp &&
-      (kind === "file" ? this.#process.pendingSnapshotOps.length > 0 : this.#process.batch !== null)
+      (kind === "file"
+        ? this.#process.pendingSnapshotOps.length > 0
+        : this.#process.inFlightBatch !== null)
     );
   }
 
@@ -143,7 +145,7 @@ export class ClusterServer {
   restart(): void {
     if (this.isUp) throw new Error(`${this.id} is already running`);
     this.#process = this.#startProcess();
-    this.#drain();
+    this.#drainOutput();
   }
 
   /**
@@ -159,14 +161,14 @@ export class ClusterServer {
   /** Gives the core one input, and processes all resulting output. */
   step<Result>(input: (core: RaftCore) => Result): Result {
     const result = input(this.#runningProcess.core);
-    this.#drain();
+    this.#drainOutput();
     return result;
   }
 
   /** Completes the oldest write of this kind. By default, files come before batches. */
   finishWrite(kind: WriteKind = this.isWriting("file") ? "file" : "batch"): void {
-    this.#finish(this.#runningProcess, kind);
-    this.#drain();
+    this.#completeWrite(this.#runningProcess, kind);
+    this.#drainOutput();
   }
 
   /** Writes a snapshot of the applied state, and notifies the core once the file is durable. */
@@ -182,7 +184,7 @@ export class ClusterServer {
       if (point === null) this.#observer.report(`${this.id} needs no snapshot at ${index}`);
       else this.#snapshotFiles.set(index, this.#snapshotMessage(point, data));
     });
-    this.#drain();
+    this.#drainOutput();
   }
 
   /** Sends the newest snapshot. */
@@ -203,11 +205,11 @@ export class ClusterServer {
     const { config, random, coreClass } = this.#setup;
     const core = new coreClass(config, this.disk.recover(), random, CODEC);
     const machine = new KvStateMachine();
-    const empty = { lastApplied: 0, isRestoring: false, batch: null };
+    const initialFields = { lastApplied: 0, isRestoring: false, inFlightBatch: null };
     const proc: ServerProcess = {
       core,
       machine,
-      ...empty,
+      ...initialFields,
       deferredMessages: [],
       pendingSnapshotOps: [],
     };
@@ -217,7 +219,7 @@ export class ClusterServer {
     return proc;
   }
 
-  #drain(): void {
+  #drainOutput(): void {
     const proc = this.#runningProcess;
     this.#checker?.turnEnded(this.id);
     for (;;) {
@@ -226,7 +228,7 @@ export class ClusterServer {
         this.#checker?.turnEnded(this.id);
       }
       if (this.diskPace !== "atOnce" || !this.hasPendingWrite) break;
-      this.#finish(proc, this.isWriting("file") ? "file" : "batch");
+      this.#completeWrite(proc, this.isWriting("file") ? "file" : "batch");
       this.#checker?.turnEnded(this.id);
     }
     this.#observer.stepped(this.id);
@@ -236,13 +238,13 @@ export class ClusterServer {
     for (const { to, message } of output.messages) this.#send(to, message);
     proc.deferredMessages.push(...output.messagesAfterPersist);
     if (output.persist !== null) {
-      assert(proc.batch === null, `${this.id}: two batches in flight`);
-      proc.batch = output.persist;
+      assert(proc.inFlightBatch === null, `${this.id}: two batches in flight`);
+      proc.inFlightBatch = output.persist;
       this.disk.write(output.persist);
     }
     for (const chunk of output.snapshotChunks) this.#receiveSnapshot(proc, chunk);
     for (const to of output.snapshotsToSend) this.sendSnapshot(to);
-    if (output.installed !== null) this.#install(proc, output.installed);
+    if (output.installed !== null) this.#installSnapshot(proc, output.installed);
     for (const entry of output.committedEntries) this.#apply(proc, entry);
     for (const { requestId, readIndex } of output.readStates) {
       this.#observer.readAnswered(this.id, requestId, readIndex);
@@ -250,15 +252,15 @@ export class ClusterServer {
     for (const requestId of output.abortedReads) this.#observer.readAborted(this.id, requestId);
   }
 
-  #finish(proc: ServerProcess, kind: WriteKind): void {
+  #completeWrite(proc: ServerProcess, kind: WriteKind): void {
     if (!this.isWriting(kind)) throw new Error(`${this.id} has no write in flight`);
     if (kind === "file") proc.pendingSnapshotOps.shift()?.();
-    else if (proc.batch !== null) this.#finishBatch(proc, proc.batch);
+    else if (proc.inFlightBatch !== null) this.#finishBatch(proc, proc.inFlightBatch);
   }
 
   #finishBatch(proc: ServerProcess, { sequence }: PersistBatch): void {
     this.disk.sync(1);
-    proc.batch = null;
+    proc.inFlightBatch = null;
     const sendable = proc.deferredMessages.filter(({ afterSequence }) => afterSequence <= sequence);
     proc.deferredMessages = proc.deferredMessages.filter(
       ({ afterSequence }) => afterSequence > sequence,
@@ -296,7 +298,7 @@ export class ClusterServer {
   }
 
   /** Nothing is applied until the state machine has restored the snapshot. */
-  #install(proc: ServerProcess, point: SnapshotPoint): void {
+  #installSnapshot(proc: ServerProcess, point: SnapshotPoint): void {
     this.#observer.coverage.add("snapshotsInstalled");
     proc.core.pauseApplying(true);
     proc.isRestoring = true;
@@ -321,11 +323,11 @@ export class ClusterServer {
   }
 
   /** The log may depend on a snapshot only once the whole file is durable. */
-  #checkSnapshot(): void {
+  #assertSnapshotDurable(): void {
     const { lastIncludedIndex } = this.disk.snapshot;
-    assert(lastIncludedIndex >= this.#snapshotIndex, "an older snapshot");
+    assert(lastIncludedIndex >= this.#lastCheckedSnapshotIndex, "an older snapshot");
     assert(lastIncludedIndex <= this.disk.lastIndex, "the log ends before its snapshot");
-    this.#snapshotIndex = lastIncludedIndex;
+    this.#lastCheckedSnapshotIndex = lastIncludedIndex;
     requireInvariant(
       lastIncludedIndex === 0 || this.#snapshotFiles.has(lastIncludedIndex),
       "Snapshot Durable",

@@ -4,7 +4,7 @@ import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { RaftConfig } from "../../raft/index.ts";
 import { RaftCore } from "../../raft/index.ts";
 import type { Bounds } from "../checkers/bounds.ts";
-import type { DiskPace, ServerSetup } from "./cluster-server.ts";
+import type { DiskWriteTiming, ServerSetup } from "./cluster-server.ts";
 import { TICKS } from "./inputs.ts";
 
 export interface SteppedClusterSetup {
@@ -24,13 +24,13 @@ export interface SteppedClusterSetup {
   readonly votedFor?: Readonly<Record<NodeId, NodeId | null>>;
   readonly config?: Partial<RaftConfig>;
   /** When disk writes complete. Default: `whenSettled`, which means during `Cluster.settle()`. */
-  readonly diskPace?: DiskPace;
+  readonly diskPace?: DiskWriteTiming;
   /**
    * The random source of every server: returns an integer below `exclusiveMax`. The default always
    * draws the longest election timeout. A follower that has lost its leader is then willing to
    * grant votes well before it starts its own campaign.
    */
-  readonly below?: (exclusiveMax: number) => number;
+  readonly randomBelow?: (exclusiveMax: number) => number;
   /** Lets tests of the invariant checker substitute a deliberately faulty Raft core. */
   readonly coreClass?: typeof RaftCore;
   /** The limits that the invariant checker enforces. */
@@ -40,7 +40,7 @@ export interface SteppedClusterSetup {
 }
 
 /** Small limits, which a test reaches quickly. */
-const CONFIG: Omit<RaftConfig, "nodeId"> = {
+const DEFAULT_RAFT_CONFIG: Omit<RaftConfig, "nodeId"> = {
   ...TICKS,
   appendEntriesMaxBytes: 1024,
   inFlightMaxMessages: 4,
@@ -70,28 +70,31 @@ export function initialConfiguration({
   voters,
   learners = [],
 }: SteppedClusterSetup): Configuration {
-  const voting = voters ?? Object.keys(logs);
-  return configurationOf({ voters: voting.toSorted(), learners: learners.toSorted() });
+  const voterIds = voters ?? Object.keys(logs);
+  return configurationOf({ voters: voterIds.toSorted(), learners: learners.toSorted() });
 }
 
 /** The initial state of each server. */
 export function initialServers(setup: SteppedClusterSetup): ServerSetup[] {
-  const bootstrap = initialConfiguration(setup);
-  const members = [...bootstrap.voters, ...bootstrap.learners];
-  return Object.entries(setup.logs).map(([nodeId, log], at) => {
-    const below = (max: number): number => (max === READ_ID_RANGE ? (at + 1) * 1_000_000 : max - 1);
+  const startingConfiguration = initialConfiguration(setup);
+  const members = [...startingConfiguration.voters, ...startingConfiguration.learners];
+  return Object.entries(setup.logs).map(([nodeId, entryTerms], serverIndex) => {
+    const defaultRandomBelow = (max: number): number =>
+      max === READ_ID_RANGE ? (serverIndex + 1) * 1_000_000 : max - 1;
     return {
-      config: { ...CONFIG, ...setup.config, nodeId },
-      random: { below: setup.below ?? below },
+      config: { ...DEFAULT_RAFT_CONFIG, ...setup.config, nodeId },
+      random: { below: setup.randomBelow ?? defaultRandomBelow },
       coreClass: setup.coreClass ?? RaftCore,
-      configuration: members.includes(nodeId) ? bootstrap : configurationOf({ voters: [] }),
+      configuration: members.includes(nodeId)
+        ? startingConfiguration
+        : configurationOf({ voters: [] }),
       hardState: {
-        currentTerm: setup.currentTerms?.[nodeId] ?? log.at(-1) ?? 0,
+        currentTerm: setup.currentTerms?.[nodeId] ?? entryTerms.at(-1) ?? 0,
         votedFor: setup.votedFor?.[nodeId] ?? null,
         commitIndex: 0,
       },
-      entries: log.map((term, offset) => initialLogEntry(offset + 1, term)),
-      isChecked: setup.isChecked ?? true,
+      entries: entryTerms.map((term, offset) => initialLogEntry(offset + 1, term)),
+      checksInvariants: setup.isChecked ?? true,
       diskPace: setup.diskPace ?? "whenSettled",
     };
   });

@@ -22,8 +22,8 @@ export interface InFlightMessage {
 export interface Read {
   readonly name: string;
   /** The highest index committed on any server when the read was requested. */
-  readonly floor: LogIndex;
-  answeredAt: LogIndex | null;
+  readonly minReadIndex: LogIndex;
+  answeredAtIndex: LogIndex | null;
   isAborted: boolean;
 }
 
@@ -39,7 +39,7 @@ export class Cluster implements ServerObserver {
   readonly checker: ClusterChecker;
   readonly ids: readonly NodeId[];
   /** Messages in flight, oldest first. */
-  network: InFlightMessage[] = [];
+  inFlight: InFlightMessage[] = [];
   /** Selects the messages that `settle` leaves undelivered. */
   shouldHold: (envelope: InFlightMessage) => boolean = () => false;
   readonly #servers: ReadonlyMap<NodeId, ClusterServer>;
@@ -73,7 +73,7 @@ export class Cluster implements ServerObserver {
   }
 
   /** Entries that this server's state machine has applied, in order. */
-  applied(id: NodeId): LogEntry[] {
+  appliedEntries(id: NodeId): LogEntry[] {
     const { ledger } = this.checker;
     return Array.from({ length: this.server(id).lastApplied }, (_, at) => {
       const entry = ledger.entryAt(at + 1);
@@ -133,7 +133,7 @@ export class Cluster implements ServerObserver {
   read(id: NodeId): Read {
     const name = `read ${this.#reads.size + 1}`;
     const minReadIndex = this.checker.ledger.lastIndex;
-    const read = { name, floor: minReadIndex, answeredAt: null, isAborted: false };
+    const read = { name, minReadIndex: minReadIndex, answeredAtIndex: null, isAborted: false };
     this.step(id, (core) => this.#reads.set(`${id}/${core.readIndex()}`, read));
     return read;
   }
@@ -149,7 +149,7 @@ export class Cluster implements ServerObserver {
   /** Sends the newest snapshot to each follower that still waits for one. */
   sendSnapshots(id: NodeId): void {
     for (const peer of this.view(id).peers) {
-      const isSent = this.network.some(
+      const isSent = this.inFlight.some(
         ({ from, to, message }) =>
           from === id && to === peer.id && message.type === "InstallSnapshot",
       );
@@ -181,12 +181,12 @@ export class Cluster implements ServerObserver {
   }
 
   /**
-   * Delivers a message. It need not be the oldest in `network`, or be there at all, so a test can
+   * Delivers a message. It need not be the oldest in `inFlight`, or be there at all, so a test can
    * reorder and duplicate messages.
    */
   deliver(envelope: InFlightMessage): void {
-    const at = this.network.indexOf(envelope);
-    if (at >= 0) this.network.splice(at, 1);
+    const at = this.inFlight.indexOf(envelope);
+    if (at >= 0) this.inFlight.splice(at, 1);
     if (this.isLost(envelope)) return;
     this.step(envelope.to, (core) => core.receive(envelope.from, envelope.message));
   }
@@ -201,9 +201,11 @@ export class Cluster implements ServerObserver {
     const servers = [...this.#servers.values()];
     let delivered = 0;
     for (let steps = 0; steps < STEPS_MAX; steps += 1) {
-      const writer = servers.find((one) => one.diskPace === "whenSettled" && one.hasPendingWrite);
-      const envelope = this.network.find((one) => !this.shouldHold(one));
-      if (writer !== undefined) writer.finishWrite();
+      const serverWithPendingWrite = servers.find(
+        (one) => one.diskPace === "whenSettled" && one.hasPendingWrite,
+      );
+      const envelope = this.inFlight.find((one) => !this.shouldHold(one));
+      if (serverWithPendingWrite !== undefined) serverWithPendingWrite.finishWrite();
       else if (envelope === undefined) return delivered;
       else {
         deliver(envelope);
@@ -249,23 +251,24 @@ export class Cluster implements ServerObserver {
   /** Log Matching: logs that agree in one entry agree in all before it (Figure 3). */
   checkLogMatching(): void {
     for (const [at, one] of this.ids.entries()) {
-      for (const other of this.ids.slice(at + 1)) this.#checkPair(one, other);
+      for (const other of this.ids.slice(at + 1)) this.#checkLogsMatch(one, other);
     }
   }
 
   messageSent(from: NodeId, to: NodeId, message: RaftMessage): void {
-    this.network.push({ from, to, message });
+    this.inFlight.push({ from, to, message });
   }
 
   readAnswered(id: NodeId, requestId: RequestId, readIndex: LogIndex): void {
     const read = this.#readOf(id, requestId);
-    const { name, floor } = read;
+    const { name, minReadIndex } = read;
     requireInvariant(
-      readIndex >= floor,
+      readIndex >= minReadIndex,
       "Fresh Reads",
-      () => `${name} is answered at ${readIndex}, but ${floor} was committed when it was asked`,
+      () =>
+        `${name} is answered at ${readIndex}, but ${minReadIndex} was committed when it was asked`,
     );
-    read.answeredAt = readIndex;
+    read.answeredAtIndex = readIndex;
     this.report(`${id} may answer ${name} once ${readIndex} is applied`);
   }
 
@@ -288,7 +291,7 @@ export class Cluster implements ServerObserver {
     return read;
   }
 
-  #checkPair(one: NodeId, other: NodeId): void {
+  #checkLogsMatch(one: NodeId, other: NodeId): void {
     const [a, b] = [this.view(one), this.view(other)];
     let hasMatchingEntry = false;
     let index = Math.min(a.lastLogIndex, b.lastLogIndex);

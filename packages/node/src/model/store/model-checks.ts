@@ -2,12 +2,12 @@ import type { KeyRange, Operation, Transaction } from "@quorate/wire";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 import type { ByteText } from "./model-store.ts";
-import { isKeyInRange, textOf } from "./model-store.ts";
+import { isKeyInRange, toByteText } from "./model-store.ts";
 
 const OPERATIONS_MAX = 128;
 const DEPTH_MAX = 128;
 /** The higher limit on a transaction's operations, which applies from data format version 7 on. */
-export const LONG_OPERATIONS_MAX = 10_000;
+export const LARGE_TXN_OPERATIONS_MAX = 10_000;
 const KEY_MAX_BYTES = 4096;
 
 /** Validates a transaction independently of the store's contents. Null if it is valid. */
@@ -16,10 +16,10 @@ export function validateTransaction(
   operationsMax: number = OPERATIONS_MAX,
 ): ModelRefusal | null {
   const { success, failure } = transaction;
-  const isValid = changesOf(success) !== null && changesOf(failure) !== null;
+  const hasNoDuplicateKeys = changesOf(success) !== null && changesOf(failure) !== null;
   return (
     checkStructure(transaction, operationsMax, DEPTH_MAX) ??
-    (isValid ? null : refusal("duplicateKey"))
+    (hasNoDuplicateKeys ? null : refusal("duplicateKey"))
   );
 }
 
@@ -28,14 +28,14 @@ function checkStructure(
   operationsLeft: number,
   levelsLeft: number,
 ): ModelRefusal | null {
-  const operations = Math.max(compare.length, success.length, failure.length);
-  if (operations > (levelsLeft > 0 ? operationsLeft : 0)) return refusal("tooManyOperations");
+  const operationCount = Math.max(compare.length, success.length, failure.length);
+  if (operationCount > (levelsLeft > 0 ? operationsLeft : 0)) return refusal("tooManyOperations");
   const refusals = [...success, ...failure].map((step) =>
     step.kind === "txn"
-      ? checkStructure(step, operationsLeft - operations, levelsLeft - 1)
+      ? checkStructure(step, operationsLeft - operationCount, levelsLeft - 1)
       : checkStep(step),
   );
-  return [...compare.map(checkKey), ...refusals].find((fault) => fault !== null) ?? null;
+  return [...compare.map(checkKey), ...refusals].find((result) => result !== null) ?? null;
 }
 
 function checkKey({ key }: Pick<KeyRange, "key">): ModelRefusal | null {
@@ -44,8 +44,8 @@ function checkKey({ key }: Pick<KeyRange, "key">): ModelRefusal | null {
 }
 
 function checkStep(step: Exclude<Operation, { kind: "txn" }>): ModelRefusal | null {
-  const fault = checkKey(step);
-  if (fault !== null || step.kind !== "put") return fault;
+  const keyRefusal = checkKey(step);
+  if (keyRefusal !== null || step.kind !== "put") return keyRefusal;
   if (step.ignoreValue && step.value.length > 0) return refusal("invalid", "value is provided");
   return step.ignoreLease && step.lease !== null ? refusal("invalid", "lease is provided") : null;
 }
@@ -63,7 +63,7 @@ function changesOf(steps: readonly Operation[]): Changes | null {
   const puts = new Set<ByteText>();
   const deletes: KeyRange[] = steps.filter((step) => step.kind === "deleteRange");
   /** Adds the keys, and returns whether none of them was already changed. */
-  const add = (keys: ReadonlySet<ByteText>): boolean => {
+  const tryAddPuts = (keys: ReadonlySet<ByteText>): boolean => {
     const isValid = [...keys].every(
       (key) => !puts.has(key) && !deletes.some((range) => deleteConflictsWithPut(range, key)),
     );
@@ -76,12 +76,14 @@ function changesOf(steps: readonly Operation[]): Changes | null {
     const failure = changesOf(step.failure);
     if (success === null || failure === null) return null;
     // Only one of the two branches runs, so both may put the same key.
-    if (!add(new Set([...success.puts, ...failure.puts]))) return null;
+    if (!tryAddPuts(new Set([...success.puts, ...failure.puts]))) return null;
     // As in etcd, the deletes of a nested transaction conflict with the puts of later nested
     // transactions, but not of earlier ones. Direct puts are checked last, against all deletes.
     deletes.push(...success.deletes, ...failure.deletes);
   }
-  const isValid = steps.every((step) => step.kind !== "put" || add(new Set([textOf(step.key)])));
+  const isValid = steps.every(
+    (step) => step.kind !== "put" || tryAddPuts(new Set([toByteText(step.key)])),
+  );
   return isValid ? { puts, deletes } : null;
 }
 
@@ -90,5 +92,5 @@ function changesOf(steps: readonly Operation[]): Changes | null {
  * conflicts.
  */
 function deleteConflictsWithPut(range: KeyRange, key: ByteText): boolean {
-  return textOf(range.rangeEnd) !== "\0" && isKeyInRange(range, key);
+  return toByteText(range.rangeEnd) !== "\0" && isKeyInRange(range, key);
 }

@@ -21,7 +21,7 @@ export interface ModelChange {
   readonly timeMs: number | null;
 }
 
-export function textOf(bytes: Uint8Array): ByteText {
+export function toByteText(bytes: Uint8Array): ByteText {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
 }
 
@@ -32,26 +32,26 @@ export class ModelStore {
   /** The wall-clock time of the entry that is being applied. */
   timeMs: number | null = null;
   readonly changes: ModelChange[] = [];
-  readonly #byKey = new Map<ByteText, ModelRecord[]>();
+  readonly #versionsByKey = new Map<ByteText, ModelRecord[]>();
 
   /** The record of `key` at `revision`; null if the key did not exist. */
   find(key: ByteText, revision: number = this.revision): ModelRecord | null {
-    const records = this.#byKey.get(key) ?? [];
+    const records = this.#versionsByKey.get(key) ?? [];
     const found = records.findLast(({ modRevision }) => modRevision <= revision);
     return found === undefined || found.version === 0 ? null : found;
   }
 
   /** Sorted by key. */
   findAll(range: KeyRange, revision: number = this.revision): ModelRecord[] {
-    const key = textOf(range.key);
+    const key = toByteText(range.key);
     if (range.rangeEnd.length === 0) {
       const found = this.find(key, revision);
       return found === null ? [] : [found];
     }
-    return [...this.#byKey.keys()]
-      .filter((one) => isKeyInRange(range, one))
+    return [...this.#versionsByKey.keys()]
+      .filter((candidateKey) => isKeyInRange(range, candidateKey))
       .toSorted((a, b) => (a < b ? -1 : 1))
-      .flatMap((one) => this.find(one, revision) ?? []);
+      .flatMap((candidateKey) => this.find(candidateKey, revision) ?? []);
   }
 
   /** The changes from `revision` on. */
@@ -86,15 +86,15 @@ export class ModelStore {
   #add(index: LogIndex, record: ModelRecord): void {
     this.revision = record.modRevision;
     this.changes.push({ index, record, timeMs: this.timeMs });
-    const records = this.#byKey.get(record.key);
-    if (records === undefined) this.#byKey.set(record.key, [record]);
+    const records = this.#versionsByKey.get(record.key);
+    if (records === undefined) this.#versionsByKey.set(record.key, [record]);
     else records.push(record);
   }
 }
 
 /** Whether `candidateKey` is in an etcd-style range: see `KeyRange`. */
 export function isKeyInRange({ key, rangeEnd }: KeyRange, candidateKey: ByteText): boolean {
-  const end = textOf(rangeEnd);
-  if (end === "") return candidateKey === textOf(key);
-  return candidateKey >= textOf(key) && (end === "\0" || candidateKey < end);
+  const end = toByteText(rangeEnd);
+  if (end === "") return candidateKey === toByteText(key);
+  return candidateKey >= toByteText(key) && (end === "\0" || candidateKey < end);
 }

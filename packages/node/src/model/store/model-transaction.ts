@@ -3,7 +3,7 @@ import { validateTransaction } from "./model-checks.ts";
 import type { ModelSelection } from "./model-range.ts";
 import { applySelection } from "./model-range.ts";
 import type { ByteText, ModelRecord, ModelStore } from "./model-store.ts";
-import { isKeyInRange, textOf } from "./model-store.ts";
+import { isKeyInRange, toByteText } from "./model-store.ts";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 
@@ -38,16 +38,16 @@ export function transact(
   transaction: Transaction,
   context: TransactionContext,
 ): ModelTransactionAnswer | ModelRefusal {
-  const malformed = validateTransaction(transaction, context.operationsMax);
-  if (malformed !== null) return malformed;
+  const validationRefusal = validateTransaction(transaction, context.operationsMax);
+  if (validationRefusal !== null) return validationRefusal;
   const { revision } = store;
-  const steps = takenSteps(store, revision, transaction);
+  const steps = stepsToExecute(store, revision, transaction);
   const refusals = [
     ...steps.map((step, at) => checkPut(store, step, steps.slice(0, at), context)),
     ...steps.map((step) => checkRange(revision, step, context)),
   ];
-  const fault = refusals.find((one) => one !== null);
-  return fault ?? run(store, { index, revision: revision + 1 }, transaction);
+  const firstRefusal = refusals.find((one) => one !== null);
+  return firstRefusal ?? run(store, { index, revision: revision + 1 }, transaction);
 }
 
 /** Every compare, including nested ones, sees the store as it was before the transaction. */
@@ -60,10 +60,14 @@ export function selectBranch(
   return { succeeded, branch: succeeded ? success : failure };
 }
 
-function takenSteps(store: ModelStore, revisionBefore: number, transaction: Transaction): Step[] {
+function stepsToExecute(
+  store: ModelStore,
+  revisionBefore: number,
+  transaction: Transaction,
+): Step[] {
   const { branch } = selectBranch(store, revisionBefore, transaction);
   return branch.flatMap((step) =>
-    step.kind === "txn" ? takenSteps(store, revisionBefore, step) : [step],
+    step.kind === "txn" ? stepsToExecute(store, revisionBefore, step) : [step],
   );
 }
 
@@ -74,14 +78,14 @@ function checkPut(
   context: TransactionContext,
 ): ModelRefusal | null {
   if (step.kind !== "put") return null;
-  const key = textOf(step.key);
-  const keepsOld = step.ignoreValue || step.ignoreLease;
+  const key = toByteText(step.key);
+  const needsExistingKey = step.ignoreValue || step.ignoreLease;
   // An earlier step may have deleted the key. Validation normally rejects a put and a delete of the
   // same key, but not if the delete's range is open-ended.
   const wasDeleted = earlierSteps.some(
     (one) => one.kind === "deleteRange" && isKeyInRange(one, key),
   );
-  if (keepsOld && (wasDeleted || store.find(key) === null)) return refusal("keyNotFound");
+  if (needsExistingKey && (wasDeleted || store.find(key) === null)) return refusal("keyNotFound");
   return step.lease === null || context.isLeaseAlive(step.lease) ? null : refusal("leaseNotFound");
 }
 
@@ -99,25 +103,25 @@ function checkRange(
 
 function run(
   store: ModelStore,
-  at: { readonly index: LogIndex; readonly revision: number },
+  writePosition: { readonly index: LogIndex; readonly revision: number },
   transaction: Transaction,
 ): ModelTransactionAnswer {
-  const { succeeded, branch } = selectBranch(store, at.revision - 1, transaction);
+  const { succeeded, branch } = selectBranch(store, writePosition.revision - 1, transaction);
   const responses = branch.map((step): ModelTransactionAnswer["responses"][number] => {
     switch (step.kind) {
       case "txn":
-        return { kind: "txn", ...run(store, at, step) };
+        return { kind: "txn", ...run(store, writePosition, step) };
       case "put": {
-        const key = textOf(step.key);
+        const key = toByteText(step.key);
         const before = store.find(key);
-        const value = step.ignoreValue ? (before?.value ?? "") : textOf(step.value);
+        const value = step.ignoreValue ? (before?.value ?? "") : toByteText(step.value);
         const lease = step.ignoreLease ? (before?.lease ?? null) : step.lease;
-        store.put(at.index, at.revision, { key, value, lease });
+        store.put(writePosition.index, writePosition.revision, { key, value, lease });
         return { kind: "put", prevKv: step.prevKv ? before : null };
       }
       case "deleteRange": {
         const found = store.findAll(step);
-        for (const { key } of found) store.delete(at.index, at.revision, key);
+        for (const { key } of found) store.delete(writePosition.index, writePosition.revision, key);
         return { kind: "deleteRange", deleted: found.length, prevKvs: step.prevKv ? found : [] };
       }
       case "range": {
@@ -132,7 +136,7 @@ function run(
 function evaluateCompare(store: ModelStore, revision: number, compare: Compare): boolean {
   const found = store.findAll(compare, revision);
   if (found.length > 0) return found.every((record) => matches(record, compare));
-  const key = textOf(compare.key);
+  const key = toByteText(compare.key);
   const missing = { value: "", createRevision: 0, modRevision: 0, version: 0, lease: null };
   return compare.target !== "value" && matches({ key, ...missing }, compare);
 }
@@ -163,7 +167,7 @@ function operandsOf(
     case "mod":
       return [record.modRevision, compare.operand];
     case "value":
-      return [record.value, textOf(compare.operand)];
+      return [record.value, toByteText(compare.operand)];
     case "lease":
       return [leaseNumber(record.lease), leaseNumber(compare.operand)];
   }

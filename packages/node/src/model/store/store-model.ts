@@ -3,8 +3,8 @@ import type { DecodedCommand, KeyChange } from "../../kv/commands/kv-command.ts"
 import type { ModelSelection } from "./model-range.ts";
 import { applySelection } from "./model-range.ts";
 import type { ModelChange, ModelRecord } from "./model-store.ts";
-import { ModelStore, textOf } from "./model-store.ts";
-import { LONG_OPERATIONS_MAX } from "./model-checks.ts";
+import { ModelStore, toByteText } from "./model-store.ts";
+import { LARGE_TXN_OPERATIONS_MAX } from "./model-checks.ts";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 import { selectBranch, transact } from "./model-transaction.ts";
@@ -12,7 +12,7 @@ import { selectBranch, transact } from "./model-transaction.ts";
 const LEASE_TTL_MIN_MS = 2000;
 const LEASE_TTL_MAX_MS = 9e12;
 
-const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const ALL_KEYS_RANGE = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /** The watch event for a change. */
 export interface ModelEvent {
@@ -59,7 +59,7 @@ export class StoreModel {
   #compactRevision = -1;
   #historyCompleteFrom = Infinity;
   /** Called with each lease that expires, and the term of the entry that expires it. */
-  onLeaseEnded: (lease: ModelLease, term: Term) => void = () => undefined;
+  onLeaseExpired: (lease: ModelLease, term: Term) => void = () => undefined;
 
   get revision(): number {
     return this.#store.revision;
@@ -96,12 +96,12 @@ export class StoreModel {
   }
 
   /** The index of the first entry after which the store is at `revision` or later. */
-  indexOf(revision: number): LogIndex {
+  logIndexOfRevision(revision: number): LogIndex {
     return Math.floor(this.#store.changesFrom(revision)[0]?.index ?? 0);
   }
 
   /** Whether the compares of `transaction` hold at `revision`. */
-  succeeds(transaction: Transaction, revision: number): boolean {
+  comparesHold(transaction: Transaction, revision: number): boolean {
     return selectBranch(this.#store, revision, transaction).succeeded;
   }
 
@@ -112,7 +112,7 @@ export class StoreModel {
 
   /** The keys attached to a lease, sorted. */
   keysOf(lease: LeaseId): string[] {
-    const found = this.#store.findAll(EVERYTHING).filter((record) => record.lease === lease);
+    const found = this.#store.findAll(ALL_KEYS_RANGE).filter((record) => record.lease === lease);
     return found.map(({ key }) => key);
   }
 
@@ -121,10 +121,10 @@ export class StoreModel {
    * `compactRevision`.
    */
   eventOf(record: ModelRecord, compactRevision: number): ModelEvent {
-    const before = record.modRevision - 1;
+    const previousRevision = record.modRevision - 1;
     // etcd does not look up a previous value for the first version of a key.
-    const includesPrevKv = before >= compactRevision && record.version !== 1;
-    const prevKv = includesPrevKv ? this.find(record.key, before) : null;
+    const includesPrevKv = previousRevision >= compactRevision && record.version !== 1;
+    const prevKv = includesPrevKv ? this.find(record.key, previousRevision) : null;
     return { type: record.version === 0 ? "delete" : "put", kv: record, prevKv };
   }
 
@@ -142,7 +142,7 @@ export class StoreModel {
    * Applies the next committed entry, and returns its changes. `command` is null if the entry holds
    * no command. `takesEffect` is false for a duplicate, or for a change in an expired session.
    */
-  committed(
+  applyCommitted(
     entry: EntryId,
     command: DecodedCommand | null,
     takesEffect: boolean,
@@ -155,9 +155,9 @@ export class StoreModel {
     // The store level is the data format version. At level 1, as in release 0.1, the store keeps
     // only the latest values.
     if (this.#storeLevel === 1 && this.revision > revision) this.#compactRevision = this.revision;
-    const { revision: newest } = this.#store;
+    const { revision: revisionAfter } = this.#store;
     this.#states.set(entry.index, {
-      revision: newest,
+      revision: revisionAfter,
       compactRevision: this.#compactRevision,
       outcome,
     });
@@ -189,7 +189,7 @@ export class StoreModel {
       case "maintain":
         for (const lease of this.leases().toSorted(byExpiry)) {
           if (lease.endsAtMs > this.#clusterTimeMs) break;
-          this.onLeaseEnded(lease, term);
+          this.onLeaseExpired(lease, term);
           this.#endLease(index, lease.id);
         }
         if (command.compactRevision > 0 && command.compactRevision <= this.revision) {
@@ -211,7 +211,7 @@ export class StoreModel {
   }
 
   #changeKey(index: LogIndex, command: KeyChange): ModelOutcome {
-    const key = textOf(command.key);
+    const key = toByteText(command.key);
     const found = this.#store.find(key);
     const { ifRevision = null } = command;
     const currentRevision = found?.modRevision ?? 0;
@@ -219,7 +219,7 @@ export class StoreModel {
       return done({ kind: "conditionFailed", currentRevision });
     }
     if (command.kind === "put") {
-      const record = { key, value: textOf(command.value), lease: null };
+      const record = { key, value: toByteText(command.value), lease: null };
       this.#store.put(index, this.revision + 1, record);
       return done({ kind: "put", created: found === null });
     }
@@ -235,7 +235,7 @@ export class StoreModel {
       case "txn": {
         const answer = transact(this.#store, index, command.transaction, {
           compactRevision: this.#compactRevision,
-          ...(this.#storeLevel < 7 ? {} : { operationsMax: LONG_OPERATIONS_MAX }),
+          ...(this.#storeLevel < 7 ? {} : { operationsMax: LARGE_TXN_OPERATIONS_MAX }),
           isLeaseAlive: (id) => (this.#leases.get(id)?.endsAtMs ?? 0) > this.#clusterTimeMs,
         });
         return "kind" in answer ? answer : done({ kind: "txnAnswer", answer });

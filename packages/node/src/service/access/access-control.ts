@@ -37,7 +37,7 @@ export class AccessControl {
   readonly audit: Audit;
   readonly #node: ServiceDependencies;
   readonly #listeners = new Set<() => void>();
-  #lastNotified: AccessState;
+  #lastNotifiedAccessState: AccessState;
   #configuration: Configuration | null = null;
   /**
    * The callbacks that were passed to `catchUp` in this event loop iteration. One read index serves
@@ -50,7 +50,7 @@ export class AccessControl {
     this.policy = new Policy(node);
     this.passwords = new Passwords(node.store, node.clock);
     this.audit = new Audit(node.clock, node.telemetry);
-    this.#lastNotified = node.store.access;
+    this.#lastNotifiedAccessState = node.store.access;
   }
 
   /**
@@ -61,8 +61,8 @@ export class AccessControl {
     connection: Pick<Caller, "name" | "address" | "isEncrypted">,
     identity: Identity | null,
   ): Caller {
-    const caller = this.callerOf(connection, identity);
-    if (this.#node.store.access.rightsOf(caller.principal) !== null) this.audit.loggedIn(caller);
+    const caller = this.identifyWithoutAudit(connection, identity);
+    if (this.#node.store.access.rightsOf(caller.principal) !== null) this.audit.reportLogin(caller);
     return caller;
   }
 
@@ -70,7 +70,7 @@ export class AccessControl {
    * Like {@link identify}, but does not audit a login. Use it for a connection that may still be
    * refused.
    */
-  callerOf(
+  identifyWithoutAudit(
     connection: Pick<Caller, "name" | "address" | "isEncrypted">,
     identity: Identity | null,
   ): Caller {
@@ -88,20 +88,24 @@ export class AccessControl {
    */
   logIn(
     request: AuthenticateRequest,
-    anonymous: Caller,
+    anonymousCaller: Caller,
     done: (result: Caller | Refusal) => void,
   ): void {
     const { store } = this.#node;
     this.catchUp((isCaughtUp) =>
-      this.passwords.check(request, anonymous.address, (result) => {
+      this.passwords.check(request, anonymousCaller.address, (result) => {
         if ("code" in result) {
           const userHasPassword = store.access.passwordOf(request.user) !== null;
-          this.audit.loginFailed(userHasPassword ? request.user : null, anonymous, result);
+          this.audit.reportFailedLogin(
+            userHasPassword ? request.user : null,
+            anonymousCaller,
+            result,
+          );
           done(isCaughtUp || result.code !== "unauthenticated" ? result : toRetryable(result));
           return;
         }
-        const caller = { ...anonymous, principal: result };
-        this.audit.loggedIn(caller);
+        const caller = { ...anonymousCaller, principal: result };
+        this.audit.reportLogin(caller);
         done(caller);
       }),
     );
@@ -116,8 +120,8 @@ export class AccessControl {
   }
 
   /**
-   * Calls `done` once, asynchronously: with true once this node has applied all that was committed before
-   * the call, or with false if it cannot confirm that in time.
+   * Calls `done` once, asynchronously: with true once this node has applied all that was committed
+   * before the call, or with false if it cannot confirm that in time.
    */
   catchUp(done: (isCaughtUp: boolean) => void): void {
     const { progress, clock } = this.#node;
@@ -146,7 +150,7 @@ export class AccessControl {
     refusal: Refusal,
     hasFailedToCatchUp = false,
   ): Refusal {
-    this.audit.refused(type, caller, refusal);
+    this.audit.reportRefused(type, caller, refusal);
     const mayHaveNewRights = hasFailedToCatchUp && caller.principal?.kind === "user";
     return mayHaveNewRights && refusal.code !== "behind" ? toRetryable(refusal) : refusal;
   }
@@ -165,7 +169,7 @@ export class AccessControl {
    * against the caller's user.
    */
   openAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
-    return this.#node.budget.open(budgetOwner(caller, this.policy), onEvicted);
+    return this.#node.memoryBudget.open(budgetOwner(caller, this.policy), onEvicted);
   }
 
   /**
@@ -174,18 +178,18 @@ export class AccessControl {
    */
   onApplied(entry: LogEntry, result: KvResult | null): void {
     this.policy.onApplied(entry);
-    if (result?.kind !== "accessChanged" || entry.index <= this.policy.replayedUpTo) return;
-    this.audit.changed(entry, result.accessRevision);
+    if (result?.kind !== "accessChanged" || entry.index <= this.policy.startupCommitIndex) return;
+    this.audit.reportAccessChanges(entry, result.accessRevision);
   }
 
   /**
    * Notifies the listeners if the access-control state has changed. Call it after applying an entry
    * or installing a snapshot.
    */
-  applied(): void {
+  notifyIfAccessChanged(): void {
     const { access } = this.#node.store;
-    if (access === this.#lastNotified) return;
-    this.#lastNotified = access;
+    if (access === this.#lastNotifiedAccessState) return;
+    this.#lastNotifiedAccessState = access;
     for (const listener of this.#listeners) listener();
   }
 
@@ -193,7 +197,7 @@ export class AccessControl {
    * Call after each step of the core. A membership change may revoke rights, because a removed
    * member may no longer forward requests on a caller's behalf.
    */
-  observe(configuration: Configuration): void {
+  notifyIfMembershipChanged(configuration: Configuration): void {
     if (configuration === this.#configuration) return;
     this.#configuration = configuration;
     if (this.policy.isAuthEnabled) for (const listener of this.#listeners) listener();

@@ -20,7 +20,7 @@ interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
-type Done = (result: ClientReply | Refusal) => void;
+type ReplyCallback = (result: ClientReply | Refusal) => void;
 
 /** Serves ChangeAccess and ReadAccess. */
 export class AccessRequests {
@@ -32,14 +32,18 @@ export class AccessRequests {
     this.#writes = writes;
   }
 
-  change({ requestId, changes }: ChangeAccessRequest, done: Done, context: RequestContext): void {
+  change(
+    { requestId, changes }: ChangeAccessRequest,
+    done: ReplyCallback,
+    context: RequestContext,
+  ): void {
     const refusal = checkChanges(changes) ?? this.#checkCanChange(changes);
     if (refusal !== null) {
       done(refusal);
       return;
     }
     const { address, principal } = context.caller;
-    const resumeLaterRequests = context.hold();
+    const resumeLaterRequests = context.holdLaterRequests();
     this.#node.access.passwords.hashAll(changes, address, (hashed) => {
       // Checked again, because hashing takes time.
       const failure =
@@ -59,15 +63,22 @@ export class AccessRequests {
     const { access, store, security } = this.#node;
     const rights = access.policy.rightsOf(caller);
     if (rights === null) return { code: "unauthenticated" };
-    const settings = security.isSecure ? { isTlsRequired: true, isAuthEnabled: true } : {};
-    return { type: "AccessReply", requestId, ...store.access.infoFor(rights), ...settings };
+    const secureModeOverrides = security.isSecure
+      ? { isTlsRequired: true, isAuthEnabled: true }
+      : {};
+    return {
+      type: "AccessReply",
+      requestId,
+      ...store.access.infoFor(rights),
+      ...secureModeOverrides,
+    };
   }
 
   #propose(
     requestId: RequestId,
     requested: readonly AccessChange[],
     principal: Principal | null,
-    done: Done,
+    done: ReplyCallback,
   ): Refusal | null {
     const { proposer, store, wallMs } = this.#node;
     // A certificate is normally revoked by deleting its record from the store. But a restored
@@ -95,24 +106,27 @@ export class AccessRequests {
    * expected to upgrade to.
    */
   #checkCanChange(changes: readonly AccessChange[]): Refusal | null {
-    const { driver, store, hold, disk } = this.#node;
+    const { driver, store, upgradeHold, disk } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
-    if (hasFeature(store, "access")) return this.#checkSettings(changes) ?? disk.refuseWrites();
-    if (!hasFeature({ level: hold.expectedLevel }, "access")) return { code: "notUpgraded" };
+    if (hasFeature(store, "access")) {
+      return this.#checkAuthAndTlsChanges(changes) ?? disk.writeRefusal();
+    }
+    if (!hasFeature({ level: upgradeHold.expectedLevel }, "access")) return { code: "notUpgraded" };
     return { code: "notReady", message: "the cluster is still enabling users; retry shortly" };
   }
 
-  #checkSettings(changes: readonly AccessChange[]): Refusal | null {
+  #checkAuthAndTlsChanges(changes: readonly AccessChange[]): Refusal | null {
     const { store, security, roster } = this.#node;
-    const has = (kind: AccessChange["kind"]): boolean => changes.some((one) => one.kind === kind);
-    if (security.isSecure && has("disableAuth")) {
+    const hasChange = (kind: AccessChange["kind"]): boolean =>
+      changes.some((one) => one.kind === kind);
+    if (security.isSecure && hasChange("disableAuth")) {
       const message =
         "authentication cannot be disabled while nodes run with the setting `secure`: restart them without it first";
       return { code: "invalid", message };
     }
     const membersWithoutTls =
-      has("requireTls") && !store.access.isTlsRequired ? roster.withoutTls() : [];
+      hasChange("requireTls") && !store.access.isTlsRequired ? roster.membersWithoutTls() : [];
     if (membersWithoutTls.length === 0) return null;
     const message = `requiring TLS would cut off ${membersWithoutTls.join(", ")}: every member must be up and connected with TLS; start each with --cluster-key FILE`;
     return { code: "invalid", message };

@@ -5,7 +5,7 @@ import { checkChanges } from "../../kv/access/change-check.ts";
 import { quotedKey } from "../../kv/state/authorize.ts";
 import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
 
-const LISTED_MAX = 4;
+const LISTED_CHANGES_MAX = 4;
 
 export function principalText(principal: Principal | null): string {
   if (principal === null) return "an anonymous client";
@@ -13,7 +13,7 @@ export function principalText(principal: Principal | null): string {
 }
 
 /** `change` must be valid. */
-export function changeText(change: AccessChange): string {
+export function accessChangeText(change: AccessChange): string {
   switch (change.kind) {
     case "addUser":
       return `add user ${change.user}${change.password === null ? "" : " with a password"}`;
@@ -53,12 +53,14 @@ export function membersChangeText({ change, dryRun, force }: ChangeMembersReques
   return `${change.kind} ${change.id}${withId}${address}${flags}`;
 }
 
-export function changesText(changes: readonly AccessChange[]): string {
+export function accessChangeListText(changes: readonly AccessChange[]): string {
   // Do not print invalid changes: an invalid name may be a password that was typed in the wrong
   // place.
   if (checkChanges(changes) !== null) return "invalid";
-  const listed = changes.slice(0, LISTED_MAX).map(changeText).join(", ");
-  return changes.length > LISTED_MAX ? `${listed} and ${changes.length - LISTED_MAX} more` : listed;
+  const listed = changes.slice(0, LISTED_CHANGES_MAX).map(accessChangeText).join(", ");
+  return changes.length > LISTED_CHANGES_MAX
+    ? `${listed} and ${changes.length - LISTED_CHANGES_MAX} more`
+    : listed;
 }
 
 function rangeText(range: KeyRange): string {

@@ -8,10 +8,15 @@ import { EventCoalescer } from "../../reports/event-coalescer.ts";
 import type { Telemetry } from "../../reports/telemetry.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
-import { changeText, principalText } from "./audit-text.ts";
+import { accessChangeText, principalText } from "./audit-text.ts";
 import { traitsOf } from "../request-traits.ts";
 
-const ADMINISTRATIVE: ReadonlySet<Permission> = new Set(["operate", "faults", "root", "node"]);
+const ADMINISTRATIVE_PERMISSIONS: ReadonlySet<Permission> = new Set([
+  "operate",
+  "faults",
+  "root",
+  "node",
+]);
 
 /**
  * Writes audit events (docs/reference/protocol.md, "Audit events"). Each kind has its own rate
@@ -24,7 +29,7 @@ export class Audit {
   >;
 
   constructor(clock: Clock, telemetry: Telemetry) {
-    const coalescer = (
+    const createCoalescer = (
       kind: EventDraft["kind"],
       isWarning: boolean,
       text: string,
@@ -37,15 +42,19 @@ export class Audit {
       });
     this.#telemetry = telemetry;
     this.#coalescers = {
-      login: coalescer("login", false, "accepted other logins"),
-      loginFailed: coalescer("loginFailed", true, "refused other logins"),
-      accessDenied: coalescer("accessDenied", true, "refused other requests"),
-      adminRequest: coalescer("adminRequest", false, "accepted other administrative requests"),
+      login: createCoalescer("login", false, "accepted other logins"),
+      loginFailed: createCoalescer("loginFailed", true, "refused other logins"),
+      accessDenied: createCoalescer("accessDenied", true, "refused other requests"),
+      adminRequest: createCoalescer(
+        "adminRequest",
+        false,
+        "accepted other administrative requests",
+      ),
     };
   }
 
   /** Reports each change that `entry` has made to users, roles or access settings. */
-  changed(entry: LogEntry, accessRevision: number): void {
+  reportAccessChanges(entry: LogEntry, accessRevision: number): void {
     const command = decodeCommand(entry.data);
     if (command.kind !== "changeAccess") return;
     const principal = command.principal ?? null;
@@ -53,7 +62,7 @@ export class Audit {
       this.#telemetry.emit({
         kind: "accessChanged",
         severity: "info",
-        text: `changed access for ${principalText(principal)}: ${changeText(change)}`,
+        text: `changed access for ${principalText(principal)}: ${accessChangeText(change)}`,
         details: {
           by: subjectOf(principal),
           change: change.kind,
@@ -71,10 +80,10 @@ export class Audit {
    * have the `audit` mode `folded`, which means that their events are rate-limited, because
    * programs repeat them routinely. These types are reported even if they are not administrative.
    */
-  accepted(request: ClientRequest, caller: Caller): void {
+  reportAccepted(request: ClientRequest, caller: Caller): void {
     const { permission } = CLIENT_REQUESTS[request.type];
     const { audit, auditDetail } = traitsOf(request.type);
-    if (audit === "ifAdministrative" && !ADMINISTRATIVE.has(permission)) return;
+    if (audit === "ifAdministrative" && !ADMINISTRATIVE_PERMISSIONS.has(permission)) return;
     const detail = auditDetail(request);
     const draft: EventDraft = {
       kind: "adminRequest",
@@ -90,7 +99,11 @@ export class Audit {
    * Reports a refused request, if it failed authentication or lacked permission. The error message
    * is left out, because it may contain key names.
    */
-  refused(type: ClientRequest["type"], caller: Caller, { code }: Pick<Refusal, "code">): void {
+  reportRefused(
+    type: ClientRequest["type"],
+    caller: Caller,
+    { code }: Pick<Refusal, "code">,
+  ): void {
     if (code !== "unauthenticated" && code !== "permissionDenied") return;
     this.#coalescers.accessDenied.add({
       kind: "accessDenied",
@@ -101,7 +114,7 @@ export class Audit {
   }
 
   /** A password was accepted, or a connection has presented a user's or the admin's certificate. */
-  loggedIn(caller: Caller): void {
+  reportLogin(caller: Caller): void {
     const { principal } = caller;
     const credential = principal?.kind === "user" ? principal.credential : null;
     const serial = credential !== null && "serial" in credential ? credential.serial : null;
@@ -118,7 +131,7 @@ export class Audit {
    * Pass null for a user that does not exist. Its name must not be logged, because it may be a
    * password typed in the wrong place.
    */
-  loginFailed(user: string | null, { address }: Caller, { code }: Refusal): void {
+  reportFailedLogin(user: string | null, { address }: Caller, { code }: Refusal): void {
     const whom = user === null ? "an unknown user" : `user ${user}`;
     this.#coalescers.loginFailed.add({
       kind: "loginFailed",
@@ -130,7 +143,7 @@ export class Audit {
 
   /** Emits the pending counts of rate-limited events. */
   stop(): void {
-    for (const events of Object.values(this.#coalescers)) events.stop();
+    for (const coalescer of Object.values(this.#coalescers)) coalescer.stop();
   }
 }
 

@@ -1,14 +1,14 @@
 import crypto from "node:crypto";
 
 /** The cost of one hash. It is stored with the hash, so that a later version can raise it. */
-interface Cost {
+interface Argon2Cost {
   readonly memoryKiB: number;
   readonly passes: number;
   readonly parallelism: number;
 }
 
 /** OWASP's recommendation for argon2id. One hash takes about 60 ms. */
-const COST: Cost = { memoryKiB: 19 * 1024, passes: 2, parallelism: 1 };
+const DEFAULT_COST: Argon2Cost = { memoryKiB: 19 * 1024, passes: 2, parallelism: 1 };
 const SALT_BYTES = 16;
 /** The length of Argon2's output, which its specification calls the tag. */
 const TAG_BYTES = 32;
@@ -17,10 +17,11 @@ const TAG_BYTES = 32;
  * The PHC string format. Limiting the digits of each parameter bounds the cost of verifying a
  * stored hash.
  */
-const FORMAT = /^\$argon2id\$v=19\$m=(\d{2,6}),t=([1-9]),p=([1-9])\$([\w+/]{22})\$([\w+/]{43})$/u;
+const PHC_HASH_PATTERN =
+  /^\$argon2id\$v=19\$m=(\d{2,6}),t=([1-9]),p=([1-9])\$([\w+/]{22})\$([\w+/]{43})$/u;
 
 /** Checked in place of a missing hash, so that the time taken does not show which users exist. */
-const DUMMY_HASH = format(COST, Buffer.alloc(SALT_BYTES), Buffer.alloc(TAG_BYTES));
+const DUMMY_HASH = formatPhcHash(DEFAULT_COST, Buffer.alloc(SALT_BYTES), Buffer.alloc(TAG_BYTES));
 
 /** Why this process cannot hash passwords, or null if it can. */
 export function checkArgon2Support(): string | null {
@@ -32,7 +33,7 @@ export function checkArgon2Support(): string | null {
 /** Hashes with a random salt, on a thread of libuv's pool. */
 export async function hashPassword(password: string): Promise<string> {
   const salt = crypto.randomBytes(SALT_BYTES);
-  return format(COST, salt, await derive(password, salt, COST));
+  return formatPhcHash(DEFAULT_COST, salt, await deriveTag(password, salt, DEFAULT_COST));
 }
 
 /**
@@ -40,9 +41,10 @@ export async function hashPassword(password: string): Promise<string> {
  * matches, but takes just as long to check.
  */
 export async function verifyPassword(password: string, hash: string | null): Promise<boolean> {
-  const [, memoryKiB, passes, parallelism, salt, tag] = FORMAT.exec(hash ?? DUMMY_HASH) ?? [];
+  const [, memoryKiB, passes, parallelism, salt, tag] =
+    PHC_HASH_PATTERN.exec(hash ?? DUMMY_HASH) ?? [];
   if (salt === undefined || tag === undefined) return false;
-  const derived = await derive(password, Buffer.from(salt, "base64"), {
+  const derived = await deriveTag(password, Buffer.from(salt, "base64"), {
     memoryKiB: Number(memoryKiB),
     passes: Number(passes),
     parallelism: Number(parallelism),
@@ -50,7 +52,7 @@ export async function verifyPassword(password: string, hash: string | null): Pro
   return crypto.timingSafeEqual(derived, Buffer.from(tag, "base64")) && hash !== null;
 }
 
-function derive(password: string, nonce: Buffer, cost: Cost): Promise<Buffer> {
+function deriveTag(password: string, nonce: Buffer, cost: Argon2Cost): Promise<Buffer> {
   // Keyboards differ in whether "ä" is one code point or two (RFC 8265 §4.2).
   const message = password.normalize("NFC");
   const { memoryKiB: memory, passes, parallelism } = cost;
@@ -62,7 +64,11 @@ function derive(password: string, nonce: Buffer, cost: Cost): Promise<Buffer> {
   });
 }
 
-function format({ memoryKiB, passes, parallelism }: Cost, salt: Buffer, tag: Buffer): string {
+function formatPhcHash(
+  { memoryKiB, passes, parallelism }: Argon2Cost,
+  salt: Buffer,
+  tag: Buffer,
+): string {
   const encoded = [salt, tag].map((bytes) => bytes.toString("base64").replaceAll("=", ""));
   return `$argon2id$v=19$m=${memoryKiB},t=${passes},p=${parallelism}$${encoded.join("$")}`;
 }

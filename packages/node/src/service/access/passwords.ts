@@ -17,7 +17,7 @@ const BAD_CREDENTIALS: Refusal = {
   message: "the user name or password is wrong",
 };
 
-const BUSY: Refusal = {
+const HASH_QUEUE_FULL: Refusal = {
   code: "overloaded",
   message: "too many passwords are waiting to be checked on this node; retry shortly",
 };
@@ -83,17 +83,17 @@ export class Passwords {
     address: string,
     done: (result: AccessChange[] | Refusal) => void,
   ): void {
-    const pending = changes.flatMap((change, at) =>
+    const passwordsToHash = changes.flatMap((change, at) =>
       "password" in change && change.password !== null
         ? [{ at, change, password: change.password }]
         : [],
     );
-    const refusal = validatePasswords(pending.map(({ password }) => password));
-    const hashed = [...changes];
+    const refusal = validatePasswords(passwordsToHash.map(({ password }) => password));
+    const hashedChanges = [...changes];
     const hashNext = (): void => {
-      const next = pending.shift();
+      const next = passwordsToHash.shift();
       if (next === undefined) {
-        done(hashed);
+        done(hashedChanges);
         return;
       }
       const hash = (): Promise<string> => hashPassword(next.password);
@@ -102,7 +102,7 @@ export class Passwords {
           done(result);
           return;
         }
-        hashed[next.at] = { ...next.change, password: result };
+        hashedChanges[next.at] = { ...next.change, password: result };
         hashNext();
       });
     };
@@ -120,16 +120,16 @@ export class Passwords {
     done: (result: Result | Refusal) => void,
   ): void {
     this.#queue.add(source, {
-      reject: () => this.#clock.soon(() => done(BUSY)),
-      run: (finished) => {
-        const end = (result: Result | Refusal): void => {
+      reject: () => this.#clock.soon(() => done(HASH_QUEUE_FULL)),
+      run: (releaseQueue) => {
+        const deliverResult = (result: Result | Refusal): void => {
           // Call `done` from a clock callback, in case it throws. Inside this promise handler, an
           // exception would become an unhandled rejection. In a node that is embedded in an
           // application, the clock instead catches it and halts just the node.
           this.#clock.soon(() => done(result));
-          finished();
+          releaseQueue();
         };
-        work().then(end, () => end(HASH_FAILED));
+        work().then(deliverResult, () => deliverResult(HASH_FAILED));
       },
     });
   }

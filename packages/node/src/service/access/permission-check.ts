@@ -15,7 +15,7 @@ export class PermissionCheck {
    * Whether the last attempt to catch up succeeded. Null if no attempt has finished since the last
    * reset.
    */
-  #isCaughtUp: boolean | null = null;
+  #didCatchUpSucceed: boolean | null = null;
 
   /** @param beginWait Called when a wait begins. It returns a function to call when the wait ends. */
   constructor(access: AccessControl, beginWait: () => () => void) {
@@ -28,8 +28,8 @@ export class PermissionCheck {
    * up. After `wait`, call again once the wait has ended.
    */
   authorize(request: ClientRequest, caller: Caller): Refusal | "wait" | null {
-    const refusal = this.#access.policy.judge(request, caller);
-    if (refusal === null || this.#isCaughtUp !== null) return refusal;
+    const refusal = this.#access.policy.authorize(request, caller);
+    if (refusal === null || this.#didCatchUpSucceed !== null) return refusal;
     if (!this.#access.mayBeOutdated(refusal, caller)) return refusal;
     this.#catchUp();
     return "wait";
@@ -40,7 +40,7 @@ export class PermissionCheck {
    * client.
    */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
-    return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
+    return this.#access.deny(type, caller, refusal, this.#didCatchUpSucceed === false);
   }
 
   /**
@@ -49,13 +49,13 @@ export class PermissionCheck {
    * authorizing a request that may have arrived after that moment.
    */
   reset(): void {
-    this.#isCaughtUp = null;
+    this.#didCatchUpSucceed = null;
   }
 
   #catchUp(): void {
     const endWait = this.#beginWait();
     this.#access.catchUp((isCaughtUp) => {
-      this.#isCaughtUp = isCaughtUp;
+      this.#didCatchUpSucceed = isCaughtUp;
       endWait();
     });
   }

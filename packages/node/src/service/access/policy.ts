@@ -8,7 +8,7 @@ import type {
 } from "@quorate/wire";
 import { CLIENT_REQUESTS, nameOfMember } from "@quorate/wire";
 import type { Rights } from "../../kv/access/rights.ts";
-import { issueTimeIn } from "../../kv/access/restored-access.ts";
+import { certificateIssueTimeOf } from "../../kv/access/restored-access.ts";
 import { ADMIN_RIGHTS } from "../../kv/access/rights.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
@@ -34,7 +34,7 @@ function makesTlsMandatory(request: ClientRequest): boolean {
 }
 
 /** The roles that have each permission, besides `root`. Error messages suggest the first role. */
-const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
+const ROLES_BY_PERMISSION: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   monitor: ["monitor", "operator", "faults"],
   operate: ["operator"],
   faults: ["faults"],
@@ -48,7 +48,7 @@ const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   keys: ["root"],
 };
 
-const FULL_STATUS_ROLES: readonly BuiltInRole[] = [...ROLES.monitor, "backup"];
+const FULL_STATUS_ROLES: readonly BuiltInRole[] = [...ROLES_BY_PERMISSION.monitor, "backup"];
 
 export const PASSWORD_NEEDS_TLS: Refusal = {
   code: "invalid",
@@ -62,13 +62,13 @@ export const PASSWORD_NEEDS_TLS: Refusal = {
  */
 export class Policy {
   /** The commit index that the node recovered at startup. Entries up to it are replayed. */
-  readonly replayedUpTo: LogIndex;
+  readonly startupCommitIndex: LogIndex;
   readonly #node: ServiceDependencies;
   #appliedTerm = 0;
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
-    this.replayedUpTo = node.directory.recovered.hardState.commitIndex;
+    this.startupCommitIndex = node.directory.recovered.hardState.commitIndex;
   }
 
   onApplied({ term }: LogEntry): void {
@@ -80,18 +80,18 @@ export class Policy {
   }
 
   /** Authorizes the request. Returns null to allow it, or the refusal. */
-  judge(request: ClientRequest, caller: Caller): Refusal | null {
+  authorize(request: ClientRequest, caller: Caller): Refusal | null {
     if (!caller.isEncrypted && carriesPassword(request)) return PASSWORD_NEEDS_TLS;
     if (!caller.isEncrypted && makesTlsMandatory(request)) return TLS_LOCKOUT_REFUSAL;
     if (request.type !== "ActAs" && caller.via === null && !this.isAuthEnabled) return null;
     const { permission } = CLIENT_REQUESTS[request.type];
     if (permission === "open") return null;
-    if (permission === "member") return this.#checkMember(caller);
+    if (permission === "member") return this.#checkMayForward(caller);
     if (caller.via !== null && !this.#isMember(caller.via)) return { code: "notMember" };
     if (!this.isAuthEnabled) return null;
     return caller.node === null
       ? this.#checkUser(request, permission, caller)
-      : checkNode(request, permission, caller.node);
+      : checkNodeCaller(request, permission, caller.node);
   }
 
   /**
@@ -113,25 +113,29 @@ export class Policy {
     caller: Caller,
   ): Refusal | null {
     const { lastApplied, live } = this.#node.driver;
-    if (caller.principal?.kind === "user" && lastApplied < this.replayedUpTo) return REPLAYING;
+    if (caller.principal?.kind === "user" && lastApplied < this.startupCommitIndex) {
+      return USERS_NOT_LOADED_REFUSAL;
+    }
     // After a restore from a backup, a certificate's validity can depend on its issue time. Log
     // entries do not carry that time, so this check cannot be repeated when the command is applied.
     // It must therefore run on up-to-date state. A new leader may not have applied all committed
     // entries yet, so it asks callers with such a certificate to retry.
     const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
-    if (isNewLeader && issueTimeIn(caller.principal) !== undefined) return { code: "notReady" };
+    if (isNewLeader && certificateIssueTimeOf(caller.principal) !== undefined) {
+      return { code: "notReady" };
+    }
     const rights = this.rightsOf(caller);
     if (rights === null) return unauthenticated(caller);
     if (rights.isRoot || permission === "user" || permission === "status") return null;
     const action = permission === "keys" ? actionOf(request) : undefined;
     if (action !== undefined) return this.#node.store.refuseAction(rights, action);
-    const roles = ROLES[permission];
+    const roles = ROLES_BY_PERMISSION[permission];
     if (roles.some((role) => rights.hasRole(role))) return null;
     const user = rights.name;
     return { ...denied(`user ${user} does not have the role ${roles[0]}`), user };
   }
 
-  #checkMember({ node, via }: Caller): Refusal | null {
+  #checkMayForward({ node, via }: Caller): Refusal | null {
     const name = node ?? via;
     if (name !== null && this.#isMember(name)) return null;
     return denied("only a current member of the cluster may forward requests");
@@ -142,13 +146,17 @@ export class Policy {
   }
 }
 
-const REPLAYING: Refusal = {
+const USERS_NOT_LOADED_REFUSAL: Refusal = {
   code: "behind",
   message:
     "this node has just started, and has not loaded its users yet; retry, or use another node",
 };
 
-function checkNode(request: ClientRequest, permission: Permission, name: string): Refusal | null {
+function checkNodeCaller(
+  request: ClientRequest,
+  permission: Permission,
+  name: string,
+): Refusal | null {
   if (permission === "status") return null;
   if (permission !== "node") {
     return denied(

@@ -27,7 +27,7 @@ import type { Refusal } from "../refusal.ts";
  * sends only one request at a time, so with smaller replies it would fall behind a client that
  * writes large values.
  */
-const REPLY_BYTES = 4 * 1024 * 1024;
+const REPLY_TARGET_BYTES = 4 * 1024 * 1024;
 /**
  * The overhead counted for each entry besides its data. It also bounds the number of small entries
  * in a reply.
@@ -85,7 +85,7 @@ export function readAppliedEntries(
     applied: { index, term, revision: store.revision, epochNumber, epochId },
     isCompacted: after !== null && !isForked && driver.termAt(after.index) === null,
     isForked,
-    records: encodeEntries(entries.map(forArchive)),
+    records: encodeEntries(entries.map(withLegacyWriteEncoding)),
     summary: summarize(source, after, entries),
   };
 }
@@ -96,7 +96,7 @@ export function readAppliedEntries(
  * format. They would go on, silently skip the writes in the newer encoding, and restore a wrong
  * state.
  */
-function forArchive(entry: LogEntry): LogEntry {
+function withLegacyWriteEncoding(entry: LogEntry): LogEntry {
   const data = entry.kind === "command" ? withoutGuardedWrites(entry.data) : entry.data;
   return data === entry.data ? entry : { ...entry, data };
 }
@@ -131,8 +131,12 @@ function timestampRange({ kind, data }: LogEntry): StampRange | null {
 
 function entriesAfter({ driver }: EntrySource, after: LineagePosition): LogEntry[] {
   const entries: LogEntry[] = [];
-  for (let at = after.index + 1, bytes = 0; at <= driver.lastApplied && bytes < REPLY_BYTES; at++) {
-    const entry = driver.entryAt(at);
+  for (
+    let index = after.index + 1, bytes = 0;
+    index <= driver.lastApplied && bytes < REPLY_TARGET_BYTES;
+    index++
+  ) {
+    const entry = driver.entryAt(index);
     if (entry === null) break;
     entries.push(entry);
     bytes += ENTRY_OVERHEAD_BYTES + entry.data.length;
@@ -159,8 +163,10 @@ function hasDiverged({ driver, store }: EntrySource, after: LineagePosition): bo
  */
 function divergesFromEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
   const { epochNumber, epochId, revision } = position;
-  const at = epochNumber - (epochs[0]?.number ?? 1);
+  const epochIndex = epochNumber - (epochs[0]?.number ?? 1);
   // The epoch is older than any that the store remembers, so assume no divergence.
-  if (at < 0) return false;
-  return epochs[at]?.id !== epochId || (epochs[at + 1]?.revision ?? revision) < revision;
+  if (epochIndex < 0) return false;
+  return (
+    epochs[epochIndex]?.id !== epochId || (epochs[epochIndex + 1]?.revision ?? revision) < revision
+  );
 }

@@ -22,18 +22,18 @@ import { BackupStream, backupMemoryBytes, VERSION_OVERHEAD_BYTES } from "./backu
  * Maximum number of concurrent backups. Each holds a view of the application's state and a copy of
  * the leases.
  */
-const STREAMING_MAX = 2;
+const ACTIVE_BACKUPS_MAX = 2;
 /** A backup that is not read for this long is dropped. */
-const IDLE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
-const REMEMBERED_MAX = 64;
+const REMEMBERED_BACKUPS_MAX = 64;
 /**
  * An open backup keeps old values from being freed, and is dropped once they exceed this size. The
  * setting `history-bytes` replaces this default. For a large backup, the limit rises to half of the
  * backup's own size.
  */
-const RETAINED_DEFAULT_BYTES = 64 * 1024 * 1024;
-const RETAINED_MIN_BYTES = 1024 * 1024;
+const DEFAULT_HISTORY_LIMIT_BYTES = 64 * 1024 * 1024;
+const MIN_HISTORY_LIMIT_BYTES = 1024 * 1024;
 /** Retained history is charged to the memory budget in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
@@ -42,7 +42,7 @@ interface Dependencies extends ServiceDependencies {
 }
 
 /** Runs code that calls the application. Returns null if it threw, which stops the node. */
-type Guard = <Result>(run: () => Result) => Result | null;
+type ApplicationGuard = <Result>(run: () => Result) => Result | null;
 
 interface StreamState {
   readonly stream: BackupStream;
@@ -54,7 +54,7 @@ interface StreamState {
   readonly usedBytes: number;
   /** The retained history that `account` has been charged for. */
   chargedBytes: number;
-  readAtMs: number;
+  lastReadAtMs: number;
   timer: Timer | null;
 }
 
@@ -72,9 +72,9 @@ interface Backup {
  * The application's error text is cut to this many UTF-16 code units, so that it always fits in an
  * error reply.
  */
-const REASON_MAX_UNITS = 400;
+const ERROR_TEXT_MAX_LENGTH = 400;
 
-const SLOW_REMEDY = "save it over a faster link, or when there are fewer writes";
+const SLOW_READER_ADVICE = "save it over a faster link, or when there are fewer writes";
 
 const NOT_OPEN: Refusal = {
   code: "conflict",
@@ -88,7 +88,7 @@ const NOT_OPEN: Refusal = {
  */
 export class BackupRequests {
   readonly #node: Dependencies;
-  readonly #guard: Guard;
+  readonly #guard: ApplicationGuard;
   readonly #backups = new Map<number, Backup>();
   readonly #activeBackups = new Set<Backup>();
   /**
@@ -100,7 +100,7 @@ export class BackupRequests {
   #lastHandle = 0;
   #lastSavedAtMs: number | null = null;
 
-  constructor(node: Dependencies, guard: Guard) {
+  constructor(node: Dependencies, guard: ApplicationGuard) {
     this.#node = node;
     this.#guard = guard;
   }
@@ -134,10 +134,10 @@ export class BackupRequests {
     const account: Account = access.openAccount(owner.caller, (reason) => {
       for (const backup of this.#activeBackups) {
         if (backup.streaming?.account !== account) continue;
-        this.#drop(backup, "overloaded", `${reason}; ${SLOW_REMEDY}`);
+        this.#drop(backup, "overloaded", `${reason}; ${SLOW_READER_ADVICE}`);
       }
     });
-    const stream = this.#capture(request, account);
+    const stream = this.#openStream(request, account);
     if (!(stream instanceof BackupStream)) {
       account.close();
       return stream;
@@ -149,7 +149,7 @@ export class BackupRequests {
       account,
       ...sizes,
       chargedBytes: 0,
-      readAtMs: clock.nowMs(),
+      lastReadAtMs: clock.nowMs(),
       timer: null,
     };
     const backup: Backup = {
@@ -181,21 +181,22 @@ export class BackupRequests {
   ): void {
     const { store, clock } = this.#node;
     const { requestId, handle } = request;
-    if (store.isLoading) this.restored();
+    if (store.isLoading) this.onSnapshotRestored();
     const backup = this.#backups.get(handle);
-    const filling = backup?.owner === owner ? (backup.streaming?.stream.fill(clock) ?? null) : null;
-    if (filling === null) {
+    const pendingChunk =
+      backup?.owner === owner ? (backup.streaming?.stream.fill(clock) ?? null) : null;
+    if (pendingChunk === null) {
       done(this.#guard(() => this.#read(request, owner)) ?? { code: "stopping" });
       return;
     }
-    const empty = {
+    const emptyReply = {
       type: "ReadBackupReply",
       requestId,
       data: new Uint8Array(0),
       isLast: false,
     } as const;
-    const reply = (): void => done(empty);
-    void filling.then(() => clock.soon(reply));
+    const reply = (): void => done(emptyReply);
+    void pendingChunk.then(() => clock.soon(reply));
   }
 
   #read({ requestId, handle }: ReadBackupRequest, owner: RequestContext): ClientReply | Refusal {
@@ -203,7 +204,7 @@ export class BackupRequests {
     if (backup?.owner !== owner) return NOT_OPEN;
     if (backup.failure !== null) return backup.failure;
     const { streaming } = backup;
-    if (streaming !== null) streaming.readAtMs = this.#node.clock.nowMs();
+    if (streaming !== null) streaming.lastReadAtMs = this.#node.clock.nowMs();
     try {
       const data = streaming?.stream.read() ?? new Uint8Array(0);
       if (streaming?.stream.isEnded === true) this.#end(backup);
@@ -259,10 +260,10 @@ export class BackupRequests {
    * Call after entries were applied. Checks how much history the open backups retain. That matters
    * only while `isSweepBehind` is true, which means that compacted values have not been freed yet.
    */
-  applied(): void {
+  onApplied(): void {
     if (this.#activeBackups.size === 0 || !this.#node.store.isSweepBehind) return;
     for (const backup of this.#activeBackups) {
-      if (backup.streaming !== null) this.#dropIfCostly(backup, backup.streaming);
+      if (backup.streaming !== null) this.#chargeHistoryOrDrop(backup, backup.streaming);
     }
   }
 
@@ -270,7 +271,7 @@ export class BackupRequests {
    * Call when a snapshot has replaced the store. Drops all open backups, because they would keep
    * the old store in memory.
    */
-  restored(): void {
+  onSnapshotRestored(): void {
     for (const backup of this.#activeBackups) {
       this.#drop(backup, "behind", "the node fell behind, and replaced its state");
     }
@@ -282,10 +283,13 @@ export class BackupRequests {
     }
   }
 
-  #capture({ isStale, omitsHistory }: OpenBackupRequest, account: Account): BackupStream | Refusal {
+  #openStream(
+    { isStale, omitsHistory }: OpenBackupRequest,
+    account: Account,
+  ): BackupStream | Refusal {
     const { identity, driver, store, wallMs } = this.#node;
-    if (this.#activeBackups.size >= STREAMING_MAX) {
-      const message = `this node is already sending ${STREAMING_MAX} backups; retry later`;
+    if (this.#activeBackups.size >= ACTIVE_BACKUPS_MAX) {
+      const message = `this node is already sending ${ACTIVE_BACKUPS_MAX} backups; retry later`;
       return { code: "overloaded", message };
     }
     const index = driver.lastApplied;
@@ -308,9 +312,9 @@ export class BackupRequests {
     // The memory needed for streaming grows with the number of leases. Cap the charge, or else a
     // store with very many leases would never fit the budget, and could not be backed up.
     const bytes = Math.min(backupMemoryBytes(store), account.largestBytes / 2);
-    const shortfall = account.tryCharge("backups", bytes);
+    const memoryRefusal = account.tryCharge("backups", bytes);
     const content = omitsHistory === true ? "current" : "whole";
-    const capture = (): BackupStream | Refusal => {
+    const createStream = (): BackupStream | Refusal => {
       try {
         return new BackupStream(store, point, content);
       } catch (error) {
@@ -318,7 +322,7 @@ export class BackupRequests {
         return { code: "conflict", message: this.#reportFailedSave(error) };
       }
     };
-    return shortfall ?? this.#guard(capture) ?? { code: "stopping" };
+    return memoryRefusal ?? this.#guard(createStream) ?? { code: "stopping" };
   }
 
   /**
@@ -329,43 +333,45 @@ export class BackupRequests {
     const text =
       "the application could not save a backup; the same failure in a snapshot will stop this node";
     this.#node.log.warn({ err: error }, text);
-    return error.message.slice(0, REASON_MAX_UNITS).toWellFormed();
+    return error.message.slice(0, ERROR_TEXT_MAX_LENGTH).toWellFormed();
   }
 
   #dropIfIdle(backup: Backup, streaming: StreamState): void {
     const { clock } = this.#node;
-    const leftMs = streaming.readAtMs + IDLE_MS - clock.nowMs();
+    const leftMs = streaming.lastReadAtMs + IDLE_TIMEOUT_MS - clock.nowMs();
     if (leftMs > 0) {
       streaming.timer = clock.after(leftMs, () => this.#dropIfIdle(backup, streaming));
-    } else this.#drop(backup, "overloaded", `it was not read for ${IDLE_MS / 1000} s`);
+    } else this.#drop(backup, "overloaded", `it was not read for ${IDLE_TIMEOUT_MS / 1000} s`);
   }
 
-  #dropIfCostly(backup: Backup, streaming: StreamState): void {
+  #chargeHistoryOrDrop(backup: Backup, streaming: StreamState): void {
     const { store, config } = this.#node;
     const supersededBytes =
       store.supersededBytes -
       streaming.supersededBytes +
       (store.changes.end - streaming.changesEndAtStart) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = config.storeLimits;
-    const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
+    const allowedBytes =
+      historyBytes < NO_HISTORY_LIMIT ? historyBytes : DEFAULT_HISTORY_LIMIT_BYTES;
     // `supersededBytes` counts only values that were replaced since the backup began. The backup
     // also keeps older history from being freed to make room for new keys, which can push the store
     // over its quota. Measure that excess too.
     const overQuotaBytes =
       store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
     const retainedBytes = Math.max(supersededBytes, overQuotaBytes);
-    const isTooMuch =
+    const exceedsHistoryLimit =
       retainedBytes >
-      Math.max(RETAINED_MIN_BYTES, allowedBytes, streaming.stream.estimatedBytes / 2);
+      Math.max(MIN_HISTORY_LIMIT_BYTES, allowedBytes, streaming.stream.estimatedBytes / 2);
     const { account } = streaming;
     const unchargedBytes = retainedBytes - streaming.chargedBytes;
-    if (!isTooMuch && unchargedBytes < CHARGE_STEP_BYTES) return;
-    const shortfall = isTooMuch ? null : account.tryCharge("backups", unchargedBytes);
+    if (!exceedsHistoryLimit && unchargedBytes < CHARGE_STEP_BYTES) return;
+    const memoryRefusal = exceedsHistoryLimit ? null : account.tryCharge("backups", unchargedBytes);
     streaming.chargedBytes = retainedBytes;
-    if (!isTooMuch && shortfall === null) return;
+    if (!exceedsHistoryLimit && memoryRefusal === null) return;
     const retainedText = formatBytes(retainedBytes, "binary");
-    const limit = shortfall === null ? "" : ", for which the node's memory budget has no room";
-    const why = `it was read too slowly, and kept ${retainedText} of old values in memory${limit}; ${SLOW_REMEDY}`;
+    const budgetNote =
+      memoryRefusal === null ? "" : ", for which the node's memory budget has no room";
+    const why = `it was read too slowly, and kept ${retainedText} of old values in memory${budgetNote}; ${SLOW_READER_ADVICE}`;
     this.#drop(backup, "overloaded", why);
   }
 
@@ -387,7 +393,7 @@ export class BackupRequests {
 
   #forgetOldest(): void {
     for (const [handle, { streaming }] of this.#backups) {
-      if (this.#backups.size < REMEMBERED_MAX) return;
+      if (this.#backups.size < REMEMBERED_BACKUPS_MAX) return;
       if (streaming === null) this.#backups.delete(handle);
     }
   }

@@ -24,23 +24,23 @@ export const VERSION_OVERHEAD_BYTES: number = STAMPED_ROW_BYTES + PAIR_HEADER_BY
  * Memory for two buffers: one in which the snapshot is written, and one in which the verifier reads
  * it back (see {@link BackupStream}). Each may grow to hold the largest value.
  */
-const BLOCKS_BYTES = 4 * 1024 * 1024;
+const BUFFERS_BYTES = 4 * 1024 * 1024;
 /**
  * The most memory needed per lease and per client session. The snapshot writer copies every lease
  * and every changed session, and the verifier keeps a record of each.
  */
-const LEASE_BYTES = 384;
-const SESSION_BYTES = 512;
+const BYTES_PER_LEASE = 384;
+const BYTES_PER_SESSION = 512;
 /** Memory per change, because the verifier counts the changes of each revision. */
-const CHANGE_BYTES = 8;
+const BYTES_PER_CHANGE = 8;
 
 /**
  * The memory that a backup stream of `store` needs, apart from retained history and an
  * application's state.
  */
 export function backupMemoryBytes({ leaseCount, sessionCount, changes }: KvStateMachine): number {
-  const recordsBytes = leaseCount * LEASE_BYTES + sessionCount * SESSION_BYTES;
-  return BLOCKS_BYTES + recordsBytes + (changes.end - changes.start) * CHANGE_BYTES;
+  const leaseAndSessionBytes = leaseCount * BYTES_PER_LEASE + sessionCount * BYTES_PER_SESSION;
+  return BUFFERS_BYTES + leaseAndSessionBytes + (changes.end - changes.start) * BYTES_PER_CHANGE;
 }
 
 /**
@@ -92,8 +92,8 @@ export class BackupStream {
     // The number of versions is an upper bound. A key's current version is counted twice if the
     // change that wrote it is still in the history.
     const changeCount = changes.end - changes.start;
-    const versions = historyBytes === 0 ? keyCount : keyCount + changeCount;
-    this.estimatedBytes = payloadBytes + historyBytes + versions * VERSION_OVERHEAD_BYTES;
+    const versionCount = historyBytes === 0 ? keyCount : keyCount + changeCount;
+    this.estimatedBytes = payloadBytes + historyBytes + versionCount * VERSION_OVERHEAD_BYTES;
   }
 
   get isEnded(): boolean {
@@ -114,9 +114,9 @@ export class BackupStream {
    */
   read(): Uint8Array {
     if (this.#isEnded) return new Uint8Array(0);
-    const first = this.#firstChunk;
+    const firstChunk = this.#firstChunk;
     this.#firstChunk = null;
-    if (first !== null) return first;
+    if (firstChunk !== null) return firstChunk;
     const chunk = this.#snapshot.read(CHUNK_BYTES);
     if (chunk === null) {
       finishBackupContent(this.#verifier, this.header);

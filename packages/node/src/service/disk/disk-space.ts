@@ -16,25 +16,25 @@ const MIB = 1024 * 1024;
  */
 const MARGIN_BYTES = 16 * MIB;
 /** The disk is measured at this interval, and after each MiB of entries. */
-const MEASURE_MS = 1000;
+const MEASURE_INTERVAL_MS = 1000;
 /**
  * How long to wait before retrying a snapshot that seemed to fit but ran out of space. A disk quota
  * can cause that.
  */
-const RETRY_MS = 5000;
+const SNAPSHOT_RETRY_MS = 5000;
 /**
  * Limits how often snapshots are taken just for a follower. If the last snapshot took 2 s, the next
  * such snapshot waits 20 s.
  */
-const PAUSE_FACTOR = 10;
+const FOLLOWER_SNAPSHOT_PAUSE_FACTOR = 10;
 /** An entry's size on disk, without its data. */
-const ROW_BYTES = 32;
+const ENTRY_OVERHEAD_BYTES = 32;
 
 const UNLIMITED: VolumeSpace = { totalBytes: Infinity, freeBytes: Infinity, transientBytes: 0 };
 
 interface DiskSpaceCallbacks {
   /** Whether a follower could catch up only from a new snapshot of `bytes`. */
-  readonly isSnapshotAwaited: (bytes: number) => boolean;
+  readonly followerNeedsSnapshot: (bytes: number) => boolean;
   readonly onMeasured: () => void;
 }
 
@@ -50,16 +50,16 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   #space = UNLIMITED;
   #timer: Timer | null = null;
   #isMeasuring = false;
-  #unmeasuredBytes = 0;
+  #bytesSinceMeasurement = 0;
   /** Admitted writes that are not stored yet. */
   #admittedBytes = 0;
   /** The size of the leader's snapshot, if this node needs it. */
-  #incomingBytes = 0;
+  #incomingSnapshotBytes = 0;
   /**
    * When to retry a snapshot. Non-null only while writes fail for lack of space even though the
    * measured free space is enough, as under a disk quota.
    */
-  #retryAtMs: number | null = null;
+  #snapshotRetryAtMs: number | null = null;
   /**
    * The bytes of the current snapshot and log that a new snapshot would replace. Infinity if the
    * amount is unknown, as when the last compaction kept entries for lagging followers. A new
@@ -70,7 +70,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   #storedSinceSnapshot = { bytes: 0, whileLowBytes: 0 };
   #nextFollowerSnapshotAtMs = 0;
   /** When the free space last changed by more than a MiB, and to what. */
-  #lastChange = { atMs: 0, freeBytes: 0 };
+  #lastFreeSpaceChange = { atMs: 0, freeBytes: 0 };
   /**
    * Whether a follower that is low on space needs the snapshot in progress, and will get it once
    * the log is compacted.
@@ -85,7 +85,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
 
   start(): void {
     if (this.#node.directory.volume === undefined) return;
-    this.#timer = this.#node.clock.after(MEASURE_MS, () => this.start());
+    this.#timer = this.#node.clock.after(MEASURE_INTERVAL_MS, () => this.start());
     // Decay the count, because an admitted write may have been refused later and never stored.
     this.#admittedBytes /= 2;
     this.#measure();
@@ -97,11 +97,11 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   }
 
   /** Whether the disk lacks space for the next snapshot and the margin. */
-  get isShort(): boolean {
-    return this.#retryAtMs !== null || this.#lowestFreeBytes < this.#marginBytes;
+  get isLow(): boolean {
+    return this.#snapshotRetryAtMs !== null || this.#lowestFreeBytes < this.#marginBytes;
   }
 
-  get expectedBytes(): number {
+  get expectedSnapshotBytes(): number {
     return this.#snapshotSize.bytes;
   }
 
@@ -110,23 +110,29 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    * bytes of entries it accepts. Entries may use only half of its free space. The other half is
    * kept for a snapshot, which can free space once enough keys have been deleted.
    */
-  report(): { freeBytes: number; windowBytes: number } {
+  reportForLeader(): { freeBytes: number; windowBytes: number } {
     const { freeBytes, logFreeBytes = freeBytes } = this.#space;
     // Under a disk quota, the measured free space cannot actually be used.
-    const usableBytes = Math.min(logFreeBytes, this.#retryAtMs === null ? Infinity : MARGIN_BYTES);
+    const usableBytes = Math.min(
+      logFreeBytes,
+      this.#snapshotRetryAtMs === null ? Infinity : MARGIN_BYTES,
+    );
     const windowBytes =
-      (usableBytes - this.#unmeasuredBytes - this.#storedSinceSnapshot.whileLowBytes) / 2;
-    return { freeBytes: wireInteger(freeBytes), windowBytes: wireInteger(windowBytes) };
+      (usableBytes - this.#bytesSinceMeasurement - this.#storedSinceSnapshot.whileLowBytes) / 2;
+    return {
+      freeBytes: clampToWireInteger(freeBytes),
+      windowBytes: clampToWireInteger(windowBytes),
+    };
   }
 
   /**
    * Counts a write that is about to be proposed. Returns false if the writes in flight may use up
    * the free-space margin.
    */
-  admit(bytes: number): boolean {
+  tryAdmitWrite(bytes: number): boolean {
     // Each write is stored twice: in the log, and in the next snapshot.
     if (
-      2 * (this.#admittedBytes + this.#unmeasuredBytes) >
+      2 * (this.#admittedBytes + this.#bytesSinceMeasurement) >
       this.#lowestFreeBytes - this.#marginBytes / 2
     ) {
       return false;
@@ -143,47 +149,48 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   /** Call before taking a snapshot. Returns whether the disk has space for it. */
   tryTake(): boolean {
     const snapshotBytes = this.#snapshotSize.bytes;
-    if (!this.#fits(snapshotBytes)) return false;
+    if (!this.#canWriteSnapshot(snapshotBytes)) return false;
     this.#replaceableBytes = snapshotBytes;
-    this.#isSnapshotForFollower = this.#callbacks.isSnapshotAwaited(snapshotBytes);
+    this.#isSnapshotForFollower = this.#callbacks.followerNeedsSnapshot(snapshotBytes);
     return true;
   }
 
   tryReceive(totalBytes: number): boolean {
-    this.#incomingBytes = totalBytes;
-    return this.#fits(totalBytes);
+    this.#incomingSnapshotBytes = totalBytes;
+    return this.#canWriteSnapshot(totalBytes);
   }
 
   /** A snapshot ran out of disk space. */
   ranOut(): void {
-    this.#retryAtMs = this.#node.clock.nowMs() + RETRY_MS;
+    this.#snapshotRetryAtMs = this.#node.clock.nowMs() + SNAPSHOT_RETRY_MS;
     this.#replaceableBytes = Infinity;
   }
 
   onApplied({ data }: LogEntry): void {
-    this.#replaceableBytes += data.length + ROW_BYTES;
+    this.#replaceableBytes += data.length + ENTRY_OVERHEAD_BYTES;
   }
 
   onPersisted({ entries, snapshot }: PersistBatch): void {
     let bytes = 0;
-    for (const { data } of entries) bytes += data.length + ROW_BYTES;
-    if (bytes > 0 || snapshot?.keepsLog === false) this.#incomingBytes = 0;
+    for (const { data } of entries) bytes += data.length + ENTRY_OVERHEAD_BYTES;
+    if (bytes > 0 || snapshot?.keepsLog === false) this.#incomingSnapshotBytes = 0;
     if (snapshot !== undefined) {
-      this.#retryAtMs = null;
+      this.#snapshotRetryAtMs = null;
       this.#storedSinceSnapshot = { bytes: 0, whileLowBytes: 0 };
     }
     this.#storedSinceSnapshot.bytes += bytes;
-    this.#storedSinceSnapshot.whileLowBytes = this.isShort
+    this.#storedSinceSnapshot.whileLowBytes = this.isLow
       ? this.#storedSinceSnapshot.whileLowBytes + bytes
       : 0;
     this.#admittedBytes = Math.max(0, this.#admittedBytes - bytes);
-    this.#unmeasuredBytes += bytes;
-    if (this.#unmeasuredBytes >= MIB || snapshot !== undefined) this.#measure();
+    this.#bytesSinceMeasurement += bytes;
+    if (this.#bytesSinceMeasurement >= MIB || snapshot !== undefined) this.#measure();
   }
 
   onSnapshotTaken(_name: SnapshotName, { durationMs }: SnapshotWork): void {
     if (this.keepsTrailing) this.#replaceableBytes = Infinity;
-    this.#nextFollowerSnapshotAtMs = this.#node.clock.nowMs() + PAUSE_FACTOR * durationMs;
+    this.#nextFollowerSnapshotAtMs =
+      this.#node.clock.nowMs() + FOLLOWER_SNAPSHOT_PAUSE_FACTOR * durationMs;
   }
 
   get #marginBytes(): number {
@@ -196,11 +203,11 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    */
   get #lowestFreeBytes(): number {
     const { freeBytes, logFreeBytes = Infinity, transientBytes } = this.#space;
-    const nextBytes = Math.max(
+    const nextSnapshotBytes = Math.max(
       this.#snapshotSize.bytesWithoutOldestTombstones,
-      this.#incomingBytes,
+      this.#incomingSnapshotBytes,
     );
-    return Math.min(logFreeBytes, freeBytes - Math.max(0, nextBytes - transientBytes));
+    return Math.min(logFreeBytes, freeBytes - Math.max(0, nextSnapshotBytes - transientBytes));
   }
 
   /**
@@ -208,12 +215,12 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    * starts to free space this early, so that it need not refuse writes.
    */
   get #isNearlyLow(): boolean {
-    return this.isShort || this.#lowestFreeBytes < 2 * this.#marginBytes;
+    return this.isLow || this.#lowestFreeBytes < 2 * this.#marginBytes;
   }
 
-  #fits(bytes: number): boolean {
-    const isPaused = this.#node.clock.nowMs() < (this.#retryAtMs ?? -Infinity);
-    return !isPaused && fitsSnapshot(bytes, this.#space.freeBytes);
+  #canWriteSnapshot(bytes: number): boolean {
+    const isAwaitingRetry = this.#node.clock.nowMs() < (this.#snapshotRetryAtMs ?? -Infinity);
+    return !isAwaitingRetry && fitsSnapshot(bytes, this.#space.freeBytes);
   }
 
   #measure(): void {
@@ -221,13 +228,13 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     const { volume } = this.#node.directory;
     if (volume === undefined || this.#isMeasuring || this.#timer === null) return;
     this.#isMeasuring = true;
-    const measuredBytes = this.#unmeasuredBytes;
+    const measuredBytes = this.#bytesSinceMeasurement;
     const finish = (space: VolumeSpace | null): void => {
       if (this.#timer === null) return;
       if (this.#snapshotSize.advance()) return clock.soon(() => finish(space));
       this.#isMeasuring = false;
       this.#space = space ?? UNLIMITED;
-      this.#unmeasuredBytes -= measuredBytes;
+      this.#bytesSinceMeasurement -= measuredBytes;
       this.#reclaimSpace(volume);
       this.#callbacks.onMeasured();
     };
@@ -240,12 +247,12 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   #reclaimSpace(volume: Volume): void {
     const { clock, directory, driver } = this.#node;
     const nowMs = clock.nowMs();
-    if (this.#lowestFreeBytes < this.#marginBytes) this.#retryAtMs = null;
-    else if (directory.state() === "full") this.#retryAtMs ??= nowMs;
+    if (this.#lowestFreeBytes < this.#marginBytes) this.#snapshotRetryAtMs = null;
+    else if (directory.state() === "full") this.#snapshotRetryAtMs ??= nowMs;
     if (this.#isNearlyLow) volume.reclaim();
     this.#adjustReserve(volume, nowMs);
     if (!this.#wouldSnapshotHelp(nowMs)) return;
-    if (!driver.takeSnapshot()) this.#retryAtMs = null;
+    if (!driver.takeSnapshot()) this.#snapshotRetryAtMs = null;
   }
 
   /**
@@ -255,13 +262,13 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    */
   #adjustReserve(volume: Volume, nowMs: number): void {
     const { freeBytes } = this.#space;
-    if (Math.abs(freeBytes - this.#lastChange.freeBytes) > MIB) {
-      this.#lastChange = { atMs: nowMs, freeBytes };
+    if (Math.abs(freeBytes - this.#lastFreeSpaceChange.freeBytes) > MIB) {
+      this.#lastFreeSpaceChange = { atMs: nowMs, freeBytes };
     }
     // Wait until the free space is stable: a program that is still filling the disk would take the
     // released reserve too.
-    const isSettled = nowMs - this.#lastChange.atMs >= MEASURE_MS / 2;
-    if (this.#retryAtMs !== null || (this.isShort && isSettled)) volume.setReserve(false);
+    const isSettled = nowMs - this.#lastFreeSpaceChange.atMs >= MEASURE_INTERVAL_MS / 2;
+    if (this.#snapshotRetryAtMs !== null || (this.isLow && isSettled)) volume.setReserve(false);
     else if (
       this.#lowestFreeBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
       this.#node.directory.sizeBytes() + this.#node.driver.snapshotStatus().bytes > RESERVE_BYTES
@@ -272,13 +279,13 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
 
   #wouldSnapshotHelp(nowMs: number): boolean {
     if (this.#snapshotSize.isShrinking) return false;
-    if (this.#retryAtMs !== null) return nowMs >= this.#retryAtMs;
+    if (this.#snapshotRetryAtMs !== null) return nowMs >= this.#snapshotRetryAtMs;
     const logBytes = this.#space.logFreeBytes === undefined ? 0 : this.#storedSinceSnapshot.bytes;
     const freedBytes = Math.max(logBytes, this.#replaceableBytes - this.#snapshotSize.bytes);
     if (this.#isNearlyLow && freedBytes >= this.#marginBytes / 4) return true;
     return (
       nowMs >= this.#nextFollowerSnapshotAtMs &&
-      this.#callbacks.isSnapshotAwaited(this.#snapshotSize.bytes)
+      this.#callbacks.followerNeedsSnapshot(this.#snapshotSize.bytes)
     );
   }
 }
@@ -287,6 +294,6 @@ export function fitsSnapshot(bytes: number, freeBytes: number): boolean {
   return bytes + MIB <= freeBytes;
 }
 
-function wireInteger(bytes: number): number {
+function clampToWireInteger(bytes: number): number {
   return Math.max(0, Math.min(Math.floor(bytes), Number.MAX_SAFE_INTEGER));
 }

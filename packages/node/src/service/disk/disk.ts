@@ -1,7 +1,7 @@
 import type { NodeId, RaftMessage, StorageState } from "@quorate/wire";
 import { NO_SNAPSHOT_ROOM, shrinkRemedy } from "@quorate/wire";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
-import type { AimedFaults } from "../../faults/aimed-faults.ts";
+import type { InjectedFaults } from "../../faults/injected-faults.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { Replica } from "../../membership/replica.ts";
 import { DiskSpace } from "./disk-space.ts";
@@ -12,7 +12,7 @@ import type { Shortage } from "../../storage/index.ts";
 
 interface Dependencies extends Replica {
   /** The faults that an operator or a test has injected, such as a simulated full disk. */
-  readonly faults: AimedFaults | null;
+  readonly faults: InjectedFaults | null;
 }
 
 /**
@@ -23,19 +23,23 @@ export class Disk {
   readonly space: DiskSpace;
   readonly observers: readonly DriverObserver<KvResult>[];
   readonly #node: Dependencies;
-  readonly #followers: LowSpaceFollowers;
+  readonly #lowSpaceFollowers: LowSpaceFollowers;
   readonly #lostFiles: LostFileHandler;
   #reportedShortage: string | null = null;
 
   constructor(node: Dependencies) {
     this.#node = node;
     this.space = new DiskSpace(node, {
-      isSnapshotAwaited: (bytes) => this.#followers.wouldNewSnapshotHelp(bytes),
+      followerNeedsSnapshot: (bytes) => this.#lowSpaceFollowers.wouldNewSnapshotHelp(bytes),
       onMeasured: () => this.#reportShortage(),
     });
-    this.#followers = new LowSpaceFollowers(node, this.space);
+    this.#lowSpaceFollowers = new LowSpaceFollowers(node, this.space);
     this.#lostFiles = new LostFileHandler(node, () => this.space.stop());
-    this.observers = [this.space, this.#followers, { onStep: () => this.#reportShortage() }];
+    this.observers = [
+      this.space,
+      this.#lowSpaceFollowers,
+      { onStep: () => this.#reportShortage() },
+    ];
   }
 
   /** Call once the driver has started. */
@@ -45,12 +49,13 @@ export class Disk {
   }
 
   /** Which of the node's files was deleted or replaced while it was running, or null. */
-  get loss(): string | null {
-    return this.#lostFiles.loss;
+  get lostFileDescription(): string | null {
+    return this.#lostFiles.lossDescription;
   }
 
   /** Whether a pending write may never complete. */
-  readonly isStuck = (): boolean => this.loss !== null || this.#node.directory.state() === "full";
+  readonly isStuck = (): boolean =>
+    this.lostFileDescription !== null || this.#node.directory.state() === "full";
 
   /**
    * Whether the log can be written. Unlike {@link state}, this is still `ok` while space is low but
@@ -59,7 +64,7 @@ export class Disk {
   logState(): StorageState {
     // Report lost files as `stalled`. A dedicated state would be more precise, but clients of
     // existing releases would not understand it.
-    if (this.loss !== null) return "stalled";
+    if (this.lostFileDescription !== null) return "stalled";
     if ((this.#node.faults?.disk.shortage ?? null) !== null) return "full";
     const state = this.#node.directory.state();
     return state === "ok" && this.#node.driver.live.isStalled ? "stalled" : state;
@@ -68,20 +73,20 @@ export class Disk {
   /** The state that the node reports. */
   state(): StorageState {
     const state = this.logState();
-    return state === "ok" && this.space.isShort ? "full" : state;
+    return state === "ok" && this.space.isLow ? "full" : state;
   }
 
   /** The exhausted resource that blocks writes, such as disk space, or null if there is none. */
   shortage(): Shortage | null {
     const { directory, store } = this.#node;
     const writeShortage = this.#node.faults?.disk.shortage ?? directory.shortage();
-    if (writeShortage !== null || !this.space.isShort) return writeShortage;
+    if (writeShortage !== null || !this.space.isLow) return writeShortage;
     const remedy = `Free disk space, or ${shrinkRemedyFor(store)}`;
     return { what: NO_SNAPSHOT_ROOM, remedy, isOfRoom: true };
   }
 
   /** A leader whose disk is full or stalled rejects writes, because it could not complete them. */
-  refuseWrites(): Refusal | null {
+  writeRefusal(): Refusal | null {
     const state = this.logState();
     if (state === "ok" || this.#node.driver.live.role !== "leader") return null;
     if (state === "full") {
@@ -90,7 +95,10 @@ export class Disk {
       const message = `the leader cannot write: ${shortage.what}. ${shortage.remedy}; reads still work`;
       return { code: "storageFull", message };
     }
-    const cause = this.loss === null ? "'s disk is stalled" : ` has lost a file: ${this.loss}`;
+    const cause =
+      this.lostFileDescription === null
+        ? "'s disk is stalled"
+        : ` has lost a file: ${this.lostFileDescription}`;
     return { code: "overloaded", message: `the leader${cause}; retry later` };
   }
 
@@ -98,16 +106,16 @@ export class Disk {
    * The leader's disk space check for a write that adds about `bytes` to the store. Returns a
    * refusal if space is too low. Otherwise it counts `bytes` as in flight, and returns null.
    */
-  refuseGrowth(bytes: number): Refusal | null {
+  reserveSpaceOrRefuse(bytes: number): Refusal | null {
     const { identity, store } = this.#node;
-    const { neededForQuorum } = this.#followers;
-    const lowOnSpace = this.space.isShort ? [identity.nodeId, ...neededForQuorum] : neededForQuorum;
+    const { neededForQuorum } = this.#lowSpaceFollowers;
+    const lowOnSpace = this.space.isLow ? [identity.nodeId, ...neededForQuorum] : neededForQuorum;
     if (lowOnSpace.length > 0) {
       const remedy = `free disk space, or ${shrinkRemedyFor(store)}`;
       const message = `on ${lowOnSpace.toSorted().join(", ")} ${NO_SNAPSHOT_ROOM}: ${remedy}; reads and deletes still work`;
       return { code: "storageFull", message };
     }
-    if (this.space.admit(bytes)) return null;
+    if (this.space.tryAdmitWrite(bytes)) return null;
     return { code: "overloaded", message: "the writes in flight may fill the disk; retry later" };
   }
 
@@ -115,8 +123,10 @@ export class Disk {
    * Filters an outgoing Raft message: returns the message to send, or null to drop it. A node that
    * has lost a file sends nothing.
    */
-  outbound(to: NodeId, message: RaftMessage | null): RaftMessage | null {
-    return message === null || this.loss !== null ? null : this.#followers.outbound(to, message);
+  filterOutbound(to: NodeId, message: RaftMessage | null): RaftMessage | null {
+    return message === null || this.lostFileDescription !== null
+      ? null
+      : this.#lowSpaceFollowers.filterOutbound(to, message);
   }
 
   /** Emits one event when storage starts to wait for an exhausted resource, and one when it resumes. */

@@ -15,7 +15,7 @@ const RETRY_MS = 1000;
 export class LostFileHandler {
   readonly #node: Replica;
   readonly #onWithdrawn: () => void;
-  #loss: string | null = null;
+  #lossDescription: string | null = null;
   #isWithdrawn = false;
   #timer: Timer | null = null;
 
@@ -27,12 +27,12 @@ export class LostFileHandler {
   /** Call once the driver has started. */
   begin(): void {
     const { directory } = this.#node;
-    directory.whenLost?.((loss) => this.#withdraw(loss));
+    directory.whenLost?.((loss) => this.#withdrawFromRaft(loss));
     directory.whenSnapshotLost?.((loss) => {
       if (this.#isWithdrawn) return;
       this.#timer?.cancel();
-      if (loss === null) this.#resume();
-      else this.#repair(loss);
+      if (loss === null) this.#onSnapshotRepaired();
+      else this.#startSnapshotRepair(loss);
     });
   }
 
@@ -40,19 +40,19 @@ export class LostFileHandler {
    * Which file is lost, or null. While a file is lost, the node could not restart, so it must
    * neither exchange Raft messages nor accept writes.
    */
-  get loss(): string | null {
-    return this.#loss;
+  get lossDescription(): string | null {
+    return this.#lossDescription;
   }
 
-  #repair(loss: string): void {
-    this.#loss = `${loss} (the node writes a new snapshot once its folder exists and has room, and then resumes)`;
+  #startSnapshotRepair(loss: string): void {
+    this.#lossDescription = `${loss} (the node writes a new snapshot once its folder exists and has room, and then resumes)`;
     this.#node.telemetry.emit({
       kind: "snapshotLost",
       severity: "warning",
       text: `lost its snapshot file, and must not be stopped until it has written another: ${loss}`,
       details: { loss },
     });
-    this.#retakeAfter(0);
+    this.#retakeSnapshotAfter(0);
   }
 
   /**
@@ -60,14 +60,14 @@ export class LostFileHandler {
    * the user's state machine, which may throw. In an embedded node, the clock catches exceptions
    * from its timer callbacks.
    */
-  #retakeAfter(delayMs: number): void {
+  #retakeSnapshotAfter(delayMs: number): void {
     this.#timer = this.#node.clock.after(delayMs, () => {
-      if (this.#node.driver.retakeSnapshot()) this.#retakeAfter(RETRY_MS);
+      if (this.#node.driver.retakeSnapshot()) this.#retakeSnapshotAfter(RETRY_MS);
     });
   }
 
-  #resume(): void {
-    this.#loss = null;
+  #onSnapshotRepaired(): void {
+    this.#lossDescription = null;
     this.#node.telemetry.emit({
       kind: "snapshotRepaired",
       severity: "good",
@@ -80,12 +80,12 @@ export class LostFileHandler {
    * Stops taking part in Raft. The process stays up, because its memory may be the last copy of the
    * data.
    */
-  #withdraw(loss: string): void {
-    this.#loss = loss;
+  #withdrawFromRaft(loss: string): void {
+    this.#lossDescription = loss;
     this.#isWithdrawn = true;
     this.#timer?.cancel();
     this.#onWithdrawn();
-    this.#node.telemetry.source.decisions.withdrawal = "it has lost its files";
+    this.#node.telemetry.eventSource.decisions.withdrawalReason = "it has lost its files";
     this.#node.telemetry.emit({
       kind: "filesLost",
       severity: "bad",

@@ -9,7 +9,7 @@ import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
  * missing entries if they total at most this many bytes, so that deletes can commit. This much fits
  * in the follower's preallocated write-ahead log.
  */
-const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
+const FULL_DISK_BACKLOG_MAX_BYTES = 2 * 1024 * 1024;
 
 interface SpaceReport {
   readonly freeBytes: number;
@@ -25,13 +25,13 @@ interface SpaceReport {
  */
 export class LowSpaceFollowers implements DriverObserver<unknown> {
   readonly #node: Replica;
-  readonly #space: DiskSpace;
+  readonly #localDiskSpace: DiskSpace;
   readonly #reports = new Map<NodeId, SpaceReport>();
   #neededForQuorum: readonly NodeId[] = [];
 
   constructor(node: Replica, space: DiskSpace) {
     this.#node = node;
-    this.#space = space;
+    this.#localDiskSpace = space;
   }
 
   /** The voters that are low on space, if there is no quorum without them. */
@@ -40,19 +40,19 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
   }
 
   /**
-   * Whether taking a new snapshot of size `bytes` would let some follower catch up. That follower
-   * must have disk space for the new snapshot, but not for the log entries or the existing snapshot
-   * that it would be sent now.
+   * Whether taking a new snapshot of size `newSnapshotBytes` would let some follower catch up. That
+   * follower must have disk space for the new snapshot, but not for the log entries or the existing
+   * snapshot that it would be sent now.
    */
-  wouldNewSnapshotHelp(bytes: number): boolean {
+  wouldNewSnapshotHelp(newSnapshotBytes: number): boolean {
     const { driver } = this.#node;
     return driver.view().peers.some(({ id, state }) => {
       const report = this.#reports.get(id);
-      if (report === undefined || !fitsSnapshot(bytes, report.freeBytes)) return false;
-      if (state !== "snapshot") return !this.#fitsBacklog(id, report);
-      const { bytes: storedBytes, sending } = driver.snapshotStatus();
+      if (report === undefined || !fitsSnapshot(newSnapshotBytes, report.freeBytes)) return false;
+      if (state !== "snapshot") return !this.#hasSpaceForBacklog(id, report);
+      const { bytes: existingSnapshotBytes, sending } = driver.snapshotStatus();
       const sentBytes = sending.get(id)?.bytes ?? 0;
-      return sentBytes === 0 && !fitsSnapshot(storedBytes, report.freeBytes);
+      return sentBytes === 0 && !fitsSnapshot(existingSnapshotBytes, report.freeBytes);
     });
   }
 
@@ -61,13 +61,15 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
    * the space report to each AppendEntries reply. On the leader, it drops entries that the receiver
    * has no space for.
    */
-  outbound(to: NodeId, message: RaftMessage): RaftMessage | null {
+  filterOutbound(to: NodeId, message: RaftMessage): RaftMessage | null {
     if (message.type === "AppendEntriesReply") {
-      return this.#space.isShort ? { ...message, ...this.#space.report() } : message;
+      return this.#localDiskSpace.isLow
+        ? { ...message, ...this.#localDiskSpace.reportForLeader() }
+        : message;
     }
     if (message.type !== "AppendEntries" || message.entries.length === 0) return message;
     const report = this.#reports.get(to);
-    return report === undefined || this.#fitsBacklog(to, report) ? message : null;
+    return report === undefined || this.#hasSpaceForBacklog(to, report) ? message : null;
   }
 
   onMessageReceived(from: NodeId, message: RaftMessage): void {
@@ -89,7 +91,7 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
       isActive(id) && peers.some((peer) => peer.id === id && peer.state !== "snapshot");
     const hasSpace = (id: NodeId): boolean =>
       id === this.#node.identity.nodeId
-        ? !this.#space.isShort
+        ? !this.#localDiskSpace.isLow
         : takesEntries(id) && !this.#reports.has(id);
     this.#neededForQuorum = hasQuorum(configuration, hasSpace)
       ? []
@@ -101,11 +103,15 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
    * because a follower helps to commit only once it has caught up. Those entries would also use up
    * the disk space that the follower needs to receive a snapshot.
    */
-  #fitsBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
+  #hasSpaceForBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
     const { driver } = this.#node;
     const firstIndex = Math.max(storedIndex + 1, driver.view().firstLogIndex);
-    const bytes = (driver.entryAt(firstIndex)?.data.length ?? 0) + driver.bytesAfter(firstIndex);
-    if (bytes <= windowBytes) return true;
-    return this.#neededForQuorum.includes(id) && bytes <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
+    const backlogBytes =
+      (driver.entryAt(firstIndex)?.data.length ?? 0) + driver.bytesAfter(firstIndex);
+    if (backlogBytes <= windowBytes) return true;
+    return (
+      this.#neededForQuorum.includes(id) &&
+      backlogBytes <= Math.max(freeBytes, FULL_DISK_BACKLOG_MAX_BYTES)
+    );
   }
 }

@@ -1,11 +1,11 @@
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
-import { NONE } from "../../kv/mvcc/version-table.ts";
+import { NO_SLOT } from "../../kv/mvcc/version-table.ts";
 import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 
-const ROW_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
+const ROW_OVERHEAD_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 /** The number of changes that one `advance` call counts, which takes a few milliseconds. */
-const STEP_CHANGES = 32_768;
+const CHANGES_PER_STEP = 32_768;
 
 /**
  * Estimates the size of the next snapshot from the store's totals. The compaction revision is the
@@ -21,8 +21,8 @@ export class SnapshotSize {
    */
   #countedFor: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
   #nextChange = 0;
-  #replacedBytes = 0;
-  #deletionBytes = 0;
+  #previousValueBytes = 0;
+  #tombstoneBytes = 0;
 
   constructor(store: KvStateMachine) {
     this.#store = store;
@@ -30,10 +30,10 @@ export class SnapshotSize {
 
   get bytes(): number {
     const { payloadBytes, keyCount, leaseCount, applicationBytes, oldVersions } = this.#store;
-    const rowBytes = (keyCount + oldVersions.oldVersionCount) * ROW_BYTES;
-    const pairBytes = payloadBytes + oldVersions.oldVersionBytes;
-    const allBytes = rowBytes + pairBytes + leaseCount * LEASE_RECORD_BYTES + applicationBytes;
-    return allBytes + this.#store.replyBytes - this.#ifCurrent(this.#replacedBytes);
+    const rowBytes = (keyCount + oldVersions.oldVersionCount) * ROW_OVERHEAD_BYTES;
+    const keyValueBytes = payloadBytes + oldVersions.oldVersionBytes;
+    const allBytes = rowBytes + keyValueBytes + leaseCount * LEASE_RECORD_BYTES + applicationBytes;
+    return allBytes + this.#store.replyBytes - this.#zeroIfOutdated(this.#previousValueBytes);
   }
 
   /**
@@ -42,7 +42,7 @@ export class SnapshotSize {
    * block the very write that frees them.
    */
   get bytesWithoutOldestTombstones(): number {
-    return this.bytes - this.#ifCurrent(this.#deletionBytes);
+    return this.bytes - this.#zeroIfOutdated(this.#tombstoneBytes);
   }
 
   /** Whether the estimate is about to fall, because compacted history is being freed. */
@@ -54,25 +54,25 @@ export class SnapshotSize {
   advance(): boolean {
     const { oldVersions: versions, compactRevision: revision } = this.#store;
     const { changes } = versions;
-    if (!this.#isCurrent) {
+    if (!this.#areCountsCurrent) {
       this.#countedFor = { versions: new WeakRef(versions), revision };
       this.#nextChange = changes.placeOf(revision);
-      this.#replacedBytes = 0;
-      this.#deletionBytes = 0;
+      this.#previousValueBytes = 0;
+      this.#tombstoneBytes = 0;
     }
     const end = changes.placeOf(revision + 1);
     for (
-      const stop = Math.min(end, this.#nextChange + STEP_CHANGES);
-      this.#nextChange < stop;
+      const stepEnd = Math.min(end, this.#nextChange + CHANGES_PER_STEP);
+      this.#nextChange < stepEnd;
       this.#nextChange++
     ) {
       const version = changes.versionAt(this.#nextChange);
       if (versions.isDeletion(version)) {
-        this.#deletionBytes += versions.bytesOf(version) + ROW_BYTES;
+        this.#tombstoneBytes += versions.bytesOf(version) + ROW_OVERHEAD_BYTES;
       }
       const older = versions.olderOf(version);
-      if (older === NONE || versions.isDeletion(older)) continue;
-      this.#replacedBytes += versions.bytesOf(older) + ROW_BYTES;
+      if (older === NO_SLOT || versions.isDeletion(older)) continue;
+      this.#previousValueBytes += versions.bytesOf(older) + ROW_OVERHEAD_BYTES;
     }
     return this.#nextChange < end;
   }
@@ -81,11 +81,11 @@ export class SnapshotSize {
    * Returns `countedBytes`, or 0 if the count is outdated. Checks for 0 first, because this runs on
    * every step, and dereferencing a weak reference is slow.
    */
-  #ifCurrent(countedBytes: number): number {
-    return countedBytes > 0 && this.#isCurrent ? countedBytes : 0;
+  #zeroIfOutdated(countedBytes: number): number {
+    return countedBytes > 0 && this.#areCountsCurrent ? countedBytes : 0;
   }
 
-  get #isCurrent(): boolean {
+  get #areCountsCurrent(): boolean {
     const { oldVersions, compactRevision } = this.#store;
     return (
       this.#countedFor?.revision === compactRevision &&

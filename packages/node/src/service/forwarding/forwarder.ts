@@ -6,7 +6,7 @@ import {
   LARGE_REVISIONS_CAPABILITY,
   SHARED_ENTRIES_CAPABILITY,
 } from "@quorate/wire";
-import type { Shortfall } from "../../budget/account.ts";
+import type { MemoryRefusal } from "../../budget/account.ts";
 import { connectionBytes } from "../../budget/socket-sizes.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { AccessControl } from "../access/access-control.ts";
@@ -15,7 +15,7 @@ import { isEssential } from "../request-traits.ts";
 import type { RequestContext } from "../request-context.ts";
 import { type ForwardCallback, MemberLink, type MemberRoute } from "./member-link.ts";
 
-const CHECK_INTERVAL_MS = 100;
+const STALE_CHECK_INTERVAL_MS = 100;
 /**
  * A link is a connection on which this node forwards requests to another member. It is stale if
  * that member is disconnected, or was needed as the leader and no longer leads. A stale link with
@@ -28,7 +28,7 @@ interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
-interface Upstream {
+interface TrackedLink {
   readonly link: MemberLink;
   /** Whether the link was opened to reach the leader, and so is obsolete once another member leads. */
   readonly needsLeader: boolean;
@@ -45,7 +45,7 @@ interface Upstream {
  */
 export class Forwarder {
   readonly #node: Dependencies;
-  readonly #upstreams = new Map<RequestContext, Set<Upstream>>();
+  readonly #linksByCaller = new Map<RequestContext, Set<TrackedLink>>();
   #staleCheckTimer: Timer | null = null;
   #isStopped = false;
 
@@ -65,49 +65,51 @@ export class Forwarder {
       done({ code: "noLeader", message: `this node has no connection to ${id}` });
       return;
     }
-    const upstream = this.#getOrOpenUpstream(context, route, request);
-    if ("code" in upstream) return done(upstream);
-    const { link } = upstream;
+    const tracked = this.#getOrOpenLink(context, route, request);
+    if ("code" in tracked) return done(tracked);
+    const { link } = tracked;
     link.send(link.encode(request, context.caller), done);
   }
 
   /** The caller has disconnected. */
   release(context: RequestContext): void {
-    for (const { link } of this.#upstreams.get(context) ?? []) link.close("the caller has left");
+    for (const { link } of this.#linksByCaller.get(context) ?? []) {
+      link.close("the caller has left");
+    }
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#staleCheckTimer?.cancel();
-    for (const { link } of this.#allUpstreams()) link.close("this node is stopping");
+    for (const { link } of this.#allLinks()) link.close("this node is stopping");
   }
 
-  #getOrOpenUpstream(
+  #getOrOpenLink(
     context: RequestContext,
     route: MemberRoute,
     request: ClientRequest,
-  ): Upstream | Shortfall {
+  ): TrackedLink | MemoryRefusal {
     const needsLeader = request.type !== "Status";
-    const upstreams = this.#upstreams.get(context) ?? new Set();
-    for (const known of upstreams) {
+    const callerLinks = this.#linksByCaller.get(context) ?? new Set();
+    for (const known of callerLinks) {
       if (known.link.route.bootId === route.bootId && known.needsLeader === needsLeader) {
         return known;
       }
     }
     const { identity, security, access } = this.#node;
     const { clusterId, bootId } = identity;
-    const account = access.openAccount(context.caller, (reason) => link.close(reason));
+    const memoryAccount = access.openAccount(context.caller, (reason) => link.close(reason));
     const bytes = connectionBytes(security.hasCertificate);
     // Connection memory has a limit per user and a limit for all users. The link may always exceed
     // the per-user limit, because the caller's connection is useless without it. Exceeding the
     // overall limit evicts another connection. Only essential requests may do that, because they
     // must be served even when memory is short.
     if (isEssential(request)) {
-      account.charge("connections", bytes);
+      memoryAccount.charge("connections", bytes);
     } else {
-      const shortfall = account.tryCharge("connections", bytes, true);
+      const shortfall = memoryAccount.tryCharge("connections", bytes, true);
       if (shortfall !== null) {
-        account.close();
+        memoryAccount.close();
         return shortfall;
       }
     }
@@ -117,19 +119,19 @@ export class Forwarder {
       dialer: security.dialer,
       route,
       hello: { ...clientHello(context.caller.name, bootId, capabilities), clusterId, to: route.id },
-      onLineage: (update) => {
-        if (needsLeader) context.onLineage(update);
+      onHistoryUpdate: (update) => {
+        if (needsLeader) context.onHistoryUpdate(update);
       },
       onClose: () => {
-        account.close();
-        upstreams.delete(upstream);
-        if (upstreams.size === 0) this.#upstreams.delete(context);
+        memoryAccount.close();
+        callerLinks.delete(tracked);
+        if (callerLinks.size === 0) this.#linksByCaller.delete(context);
       },
     });
-    const upstream: Upstream = { link, needsLeader, staleChecks: 0 };
-    this.#upstreams.set(context, upstreams.add(upstream));
+    const tracked: TrackedLink = { link, needsLeader, staleChecks: 0 };
+    this.#linksByCaller.set(context, callerLinks.add(tracked));
     this.#scheduleCheck();
-    return upstream;
+    return tracked;
   }
 
   /** Null: this node has no working peer connection to the member. */
@@ -142,10 +144,10 @@ export class Forwarder {
   }
 
   #scheduleCheck(): void {
-    this.#staleCheckTimer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => {
+    this.#staleCheckTimer ??= this.#node.clock.after(STALE_CHECK_INTERVAL_MS, () => {
       this.#staleCheckTimer = null;
       this.#closeStale();
-      if (this.#upstreams.size > 0) this.#scheduleCheck();
+      if (this.#linksByCaller.size > 0) this.#scheduleCheck();
     });
   }
 
@@ -155,18 +157,18 @@ export class Forwarder {
    */
   #closeStale(): void {
     const { leaderId } = this.#node.driver.view();
-    for (const upstream of this.#allUpstreams()) {
-      const { link, needsLeader } = upstream;
+    for (const tracked of this.#allLinks()) {
+      const { link, needsLeader } = tracked;
       const { id, bootId } = link.route;
       const isConnected = this.#routeTo(id)?.bootId === bootId;
       const isCurrent = isConnected && (!needsLeader || leaderId === id);
-      upstream.staleChecks = isCurrent ? 0 : upstream.staleChecks + 1;
-      if (upstream.staleChecks < (link.isIdle ? 1 : STALE_CHECKS_MAX)) continue;
+      tracked.staleChecks = isCurrent ? 0 : tracked.staleChecks + 1;
+      if (tracked.staleChecks < (link.isIdle ? 1 : STALE_CHECKS_MAX)) continue;
       link.close(isConnected ? "it is no longer the leader" : "the connection was lost");
     }
   }
 
-  #allUpstreams(): Upstream[] {
-    return [...this.#upstreams.values()].flatMap((upstreams) => [...upstreams]);
+  #allLinks(): TrackedLink[] {
+    return [...this.#linksByCaller.values()].flatMap((callerLinks) => [...callerLinks]);
   }
 }

@@ -20,7 +20,7 @@ import { ConnectionError } from "@quorate/wire/net";
 import { PASSWORD_NEEDS_TLS } from "../access/policy.ts";
 import { carriesPassword } from "../request-traits.ts";
 import type { Refusal } from "../refusal.ts";
-import { issueTimeIn } from "../../kv/access/restored-access.ts";
+import { certificateIssueTimeOf } from "../../kv/access/restored-access.ts";
 import type { Caller } from "../request-context.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
@@ -45,7 +45,7 @@ export interface MemberLinkOptions {
    * to detect a restore. Called on connecting and after every change to them, before any reply that
    * depends on the change.
    */
-  readonly onLineage: (update: HistoryUpdate) => void;
+  readonly onHistoryUpdate: (update: HistoryUpdate) => void;
   /** Called once, before the pending requests fail. */
   readonly onClose: () => void;
 }
@@ -56,7 +56,7 @@ export interface MemberLinkOptions {
  */
 export type ForwardCallback = (reply: ClientReply | Refusal) => void;
 
-interface Pending {
+interface PendingRequest {
   readonly type: ClientRequest["type"];
   readonly caller: Caller;
   readonly needsTls: boolean;
@@ -82,7 +82,7 @@ export class MemberLink {
   readonly route: MemberRoute;
   readonly #options: MemberLinkOptions;
   readonly #dialing: Dialing;
-  readonly #pending = new Map<RequestId, Pending>();
+  readonly #pending = new Map<RequestId, PendingRequest>();
   #connection: Connection | null = null;
   #lastRequestId = 0;
   /**
@@ -113,7 +113,7 @@ export class MemberLink {
       },
     });
     this.#dialing.connected.then(
-      (connection) => this.#connected(connection),
+      (connection) => this.#onConnected(connection),
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
         this.close(error.message);
@@ -136,7 +136,14 @@ export class MemberLink {
   send({ request, caller, linkRequestId, frame }: EncodedRequest, done: ForwardCallback): void {
     const { type, requestId: callerRequestId } = request;
     const needsTls = carriesPassword(request);
-    const pending: Pending = { type, caller, needsTls, callerRequestId, done, unsentFrame: frame };
+    const pending: PendingRequest = {
+      type,
+      caller,
+      needsTls,
+      callerRequestId,
+      done,
+      unsentFrame: frame,
+    };
     this.#pending.set(linkRequestId, pending);
     const connection = this.#connection;
     if (connection === null) {
@@ -178,7 +185,7 @@ export class MemberLink {
     }
   }
 
-  #connected(connection: Connection): void {
+  #onConnected(connection: Connection): void {
     const { bootId, origin = null, epochs, replaces } = connection.remoteHello;
     // Accept only the process that passed the peer handshake, which verified that it shares this
     // cluster's history. A different boot id means that another process now listens at the address.
@@ -189,13 +196,13 @@ export class MemberLink {
     }
     this.#connection = connection;
     if (epochs !== undefined) {
-      const replaced = replaces === undefined ? {} : { replaces };
-      this.#options.onLineage({ type: "HistoryUpdate", origin, epochs, ...replaced });
+      const replacesField = replaces === undefined ? {} : { replaces };
+      this.#options.onHistoryUpdate({ type: "HistoryUpdate", origin, epochs, ...replacesField });
     }
     for (const [id, pending] of this.#pending) this.#transmit(connection, id, pending);
   }
 
-  #transmit(connection: Connection, linkRequestId: RequestId, pending: Pending): void {
+  #transmit(connection: Connection, linkRequestId: RequestId, pending: PendingRequest): void {
     const { type, caller, needsTls, unsentFrame, done } = pending;
     if (!supports(connection, type)) {
       this.#pending.delete(linkRequestId);
@@ -220,14 +227,14 @@ export class MemberLink {
     const { principal, address } = caller;
     this.#actingAs = caller;
     this.#pendingActAsIds.add(requestId);
-    const issuedAtMs = issueTimeIn(principal);
+    const issuedAtMs = certificateIssueTimeOf(principal);
     connection.send({ type: "ActAs", requestId, principal, address, issuedAtMs });
   }
 
   #receive(message: WireMessage): void {
     if (this.#isClosed) return;
     if (message.type === "HistoryUpdate") {
-      this.#options.onLineage(message);
+      this.#options.onHistoryUpdate(message);
     } else if (!isClientReply(message)) {
       this.close(`it sent an unexpected ${message.type}`);
     } else if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {

@@ -21,7 +21,7 @@ interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
-type Done = Parameters<ReadRequests["whenUpToDate"]>[0];
+type ReplyCallback = Parameters<ReadRequests["whenUpToDate"]>[0];
 
 interface PendingQuery {
   readonly request: QueryRequest;
@@ -29,7 +29,7 @@ interface PendingQuery {
   /** The context's caller at the time the request arrived. */
   readonly caller: Caller;
   readonly deadlineMs: number;
-  readonly done: Done;
+  readonly done: ReplyCallback;
 }
 
 /**
@@ -40,21 +40,21 @@ interface PendingQuery {
 export class QueryRequests {
   readonly #node: Dependencies;
   readonly #reads: ReadRequests;
-  readonly #indexWaits: RevisionWaits;
-  readonly #waiters: QueryWaiters;
+  readonly #appliedIndexWaits: RevisionWaits;
+  readonly #answerWaiters: QueryWaiters;
   readonly #workCounter = { work: 0 };
   /**
    * Limits the time spent on queries per event loop iteration. The key-value store has its own
    * pacer, so that no range read waits behind slow queries.
    */
   readonly #pacer: ReadPacer;
-  #changeCount = 0;
+  #lastSeenChangeCount = 0;
 
   constructor(node: Dependencies, reads: ReadRequests) {
     this.#node = node;
     this.#reads = reads;
-    this.#indexWaits = new RevisionWaits(node.clock);
-    this.#waiters = new QueryWaiters(node);
+    this.#appliedIndexWaits = new RevisionWaits(node.clock);
+    this.#answerWaiters = new QueryWaiters(node);
     this.#pacer = new ReadPacer(this.#workCounter, node.clock);
   }
 
@@ -62,7 +62,7 @@ export class QueryRequests {
    * Serves a query. A linearizable query obtains a read index once, on arrival. It needs no new one
    * after waiting for an answer, because any later state is also at or past that index.
    */
-  query(request: QueryRequest, done: Done, context: RequestContext): void {
+  query(request: QueryRequest, done: ReplyCallback, context: RequestContext): void {
     const { store, driver, clock } = this.#node;
     if (!store.hasApplication) {
       return done({ code: "invalid", message: "the cluster has no custom state machine to query" });
@@ -79,19 +79,19 @@ export class QueryRequests {
   onApplied(): void {
     const application = this.#node.store.queryable;
     if (application === null) return;
-    this.#indexWaits.onReached(this.#node.driver.lastApplied);
-    if (application.changeCount === this.#changeCount) return;
-    this.#changeCount = application.changeCount;
-    this.#waiters.recheck();
+    this.#appliedIndexWaits.onReached(this.#node.driver.lastApplied);
+    if (application.changeCount === this.#lastSeenChangeCount) return;
+    this.#lastSeenChangeCount = application.changeCount;
+    this.#answerWaiters.recheck();
   }
 
-  #whenApplied(index: number, done: Done, serve: () => void): void {
+  #whenApplied(index: number, done: ReplyCallback, serve: () => void): void {
     const { driver, progress, config } = this.#node;
     const finish = (isReached: boolean): void =>
       isReached ? serve() : done(behindRefusal(`it has not applied entry ${index}`));
     if (index <= driver.lastApplied) serve();
     else if (progress.isStuck) finish(false);
-    else this.#indexWaits.add(index, pacedMs(REVISION_TIMEOUT_MS, config.slow), finish);
+    else this.#appliedIndexWaits.add(index, pacedMs(REVISION_TIMEOUT_MS, config.slow), finish);
   }
 
   #serve(query: PendingQuery): void {
@@ -103,29 +103,29 @@ export class QueryRequests {
       const nowMs = clock.nowMs();
       this.#workCounter.work += (nowMs - beganMs) * QUERY_WORK_PER_MS;
       if (isUnanswered(result) && nowMs < deadlineMs) {
-        return this.#wait(query, result, deadlineMs - nowMs);
+        return this.#waitForAnswer(query, result, deadlineMs - nowMs);
       }
       if ("type" in result) telemetry.noteRead();
       done(result);
     });
   }
 
-  #wait(query: PendingQuery, noAnswer: QueryReply | Refusal, waitMs: number): void {
+  #waitForAnswer(query: PendingQuery, emptyReply: QueryReply | Refusal, waitMs: number): void {
     const { request, context, done } = query;
-    const giveUp = this.#waiters.add(waitMs, {
-      owner: context,
+    const cancelWait = this.#answerWaiters.add(waitMs, {
+      connection: context,
       isReady: () => !isUnanswered(this.#evaluate(query)),
       // `#serve` computes the answer again once the client can accept it. Keeping the answer from
       // `isReady` would hold all waiters' answers in memory at once.
-      done: (isReady) => (isReady ? this.#serve(query) : done(noAnswer)),
+      done: (isReady) => (isReady ? this.#serve(query) : done(emptyReply)),
     });
-    context.onCancel?.(request.requestId, giveUp);
+    context.onCancel?.(request.requestId, cancelWait);
   }
 
   #evaluate({ request, caller }: PendingQuery): QueryReply | Refusal {
     const { store, driver, access } = this.#node;
     const result =
-      access.policy.judge(request, caller) ??
+      access.policy.authorize(request, caller) ??
       this.#checkStaleness(request) ??
       store.queryable?.query(request.query) ??
       behindRefusal("it is loading a snapshot");
@@ -141,13 +141,14 @@ export class QueryRequests {
 
   #checkStaleness({ consistency, maxStalenessMs }: QueryRequest): Refusal | null {
     if (consistency !== "stale") return null;
-    const { freshness, driver } = this.#node;
-    const ageMs = freshness.ageMs(driver.live, driver.lastApplied);
+    const { readFreshness, driver } = this.#node;
+    const ageMs = readFreshness.ageMs(driver.live, driver.lastApplied);
     if (maxStalenessMs !== null && ageMs > maxStalenessMs) {
       return tooStaleRefusal(ageMs, maxStalenessMs);
     }
-    const missing = ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, true, driver) : null;
-    return missing === null ? null : behindRefusal(missing);
+    const missingWriteReason =
+      ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, true, driver) : null;
+    return missingWriteReason === null ? null : behindRefusal(missingWriteReason);
   }
 }
 

@@ -1,21 +1,21 @@
 import { pacedMs } from "@quorate/wire";
 import type { Timer } from "../../ports/clock.ts";
-import { TURN_WORK } from "../../ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../ports/work.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import { TurnQueue } from "../turn-queue.ts";
 
 /**
  * Converts a query's running time into work units. Queries run application code, whose work can
- * only be timed, not counted. One event loop iteration has a budget of `TURN_WORK` units, which 4
- * ms of queries use up.
+ * only be timed, not counted. One event loop iteration has a budget of `WORK_BUDGET_PER_TURN`
+ * units, which 4 ms of queries use up.
  */
-export const QUERY_WORK_PER_MS: number = TURN_WORK / 4;
+export const QUERY_WORK_PER_MS: number = WORK_BUDGET_PER_TURN / 4;
 
 const PROBE_INTERVAL_MS = 1000;
 
 interface Waiter {
   /** The query's connection. Connections are served round-robin. */
-  readonly owner: object;
+  readonly connection: object;
   isReady(): boolean;
   /** Called once. */
   done(isReady: boolean): void;
@@ -31,7 +31,7 @@ export class QueryWaiters {
    * check queued, no matter how many commands are applied meanwhile.
    */
   readonly #checkedWaiters = new Set<Waiter>();
-  #probe: Timer | null = null;
+  #probeTimer: Timer | null = null;
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
@@ -43,7 +43,7 @@ export class QueryWaiters {
     const giveUp = (): void => this.#end(waiter, false);
     this.#timeouts.set(waiter, this.#node.clock.after(waitMs, giveUp));
     this.#checkedWaiters.add(waiter);
-    if (this.#probe === null) this.#scheduleProbe();
+    if (this.#probeTimer === null) this.#scheduleProbe();
     return giveUp;
   }
 
@@ -51,7 +51,7 @@ export class QueryWaiters {
   recheck(): void {
     if (this.#checkedWaiters.size === 0) return;
     for (const waiter of this.#checkedWaiters) {
-      this.#checkQueue.add(waiter.owner, () => this.#check(waiter));
+      this.#checkQueue.add(waiter.connection, () => this.#check(waiter));
     }
     this.#checkedWaiters.clear();
   }
@@ -72,14 +72,14 @@ export class QueryWaiters {
    */
   #scheduleProbe(): void {
     const { clock, progress, config } = this.#node;
-    const probe = clock.after(pacedMs(PROBE_INTERVAL_MS, config.slow), () =>
+    const probeTimer = clock.after(pacedMs(PROBE_INTERVAL_MS, config.slow), () =>
       progress.readIndex(({ kind }) => {
-        if (this.#probe !== probe) return;
+        if (this.#probeTimer !== probeTimer) return;
         if (kind === "ready") this.#scheduleProbe();
         else for (const waiter of this.#timeouts.keys()) this.#end(waiter, false);
       }, true),
     );
-    this.#probe = probe;
+    this.#probeTimer = probeTimer;
   }
 
   #end(waiter: Waiter, isReady: boolean): void {
@@ -87,8 +87,8 @@ export class QueryWaiters {
     if (!this.#timeouts.delete(waiter)) return;
     this.#checkedWaiters.delete(waiter);
     if (this.#timeouts.size === 0) {
-      this.#probe?.cancel();
-      this.#probe = null;
+      this.#probeTimer?.cancel();
+      this.#probeTimer = null;
     }
     waiter.done(isReady);
   }

@@ -7,7 +7,7 @@ import type {
 } from "@quorate/wire";
 import { pacedMs } from "@quorate/wire";
 import { hasFeature } from "../../kv/primitives/features.ts";
-import { isKeySize } from "../../kv/commands/kv-command.ts";
+import { isValidKeySize } from "../../kv/commands/kv-command.ts";
 import type { ReadOutcome } from "../../driver/driver-outcomes.ts";
 import { UNKNOWN_AGE_MS } from "../../driver/read-freshness.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
@@ -18,7 +18,7 @@ import { RevisionWaits } from "./revision-waits.ts";
 
 type ReadRequest = GetRequest | RangeRequest;
 
-type Done = (result: ClientReply | Refusal) => void;
+type ReplyCallback = (result: ClientReply | Refusal) => void;
 
 /** Backpressure: calls `build` once, as soon as the caller can accept a reply that may be large. */
 export type WhenWritable = (build: () => void) => void;
@@ -31,23 +31,27 @@ export const REVISION_TIMEOUT_MS = 1000;
 /** Serves linearizable and stale reads. */
 export class ReadRequests {
   readonly #node: ServiceDependencies;
-  readonly #waits: RevisionWaits;
+  readonly #revisionWaits: RevisionWaits;
   /** The linearizable reads of this event loop iteration. */
-  #batch: ((outcome: ReadOutcome) => void)[] = [];
+  #readIndexWaiters: ((outcome: ReadOutcome) => void)[] = [];
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
-    this.#waits = new RevisionWaits(node.clock);
+    this.#revisionWaits = new RevisionWaits(node.clock);
   }
 
   /**
    * Calls `done` once, now or later. The store is read only when the reply can be sent. A delayed
    * read is still linearizable, because the state only advances.
    */
-  read(request: ReadRequest, done: Done, whenWritable: WhenWritable = NO_BACKPRESSURE): void {
+  read(
+    request: ReadRequest,
+    done: ReplyCallback,
+    whenWritable: WhenWritable = NO_BACKPRESSURE,
+  ): void {
     const { driver } = this.#node;
-    const read = (): void => whenWritable(() => done(this.#read(request, 0)));
-    if (!isKeySize(request.key.length)) {
+    const read = (): void => whenWritable(() => done(this.#readFromStore(request, 0)));
+    if (!isValidKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));
     } else if (request.consistency === "stale") {
       this.#whenAtRevision(request, done, () => whenWritable(() => done(this.#readStale(request))));
@@ -63,26 +67,34 @@ export class ReadRequests {
   }
 
   /** Calls `read` once the store has every write acknowledged so far, or `done` with a refusal. */
-  whenUpToDate(done: Done, read: () => void, whenWritable: WhenWritable = NO_BACKPRESSURE): void {
+  whenUpToDate(
+    done: ReplyCallback,
+    read: () => void,
+    whenWritable: WhenWritable = NO_BACKPRESSURE,
+  ): void {
     this.#readLinearizable({ minRevision: 0 }, done, () => whenWritable(read));
   }
 
   readHistory(
     request: HistoryRequest | RevisionAtRequest,
-    done: Done,
+    done: ReplyCallback,
     whenWritable: WhenWritable = NO_BACKPRESSURE,
   ): void {
-    if (request.type === "History" && !isKeySize(request.key.length)) {
+    if (request.type === "History" && !isValidKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));
     } else this.whenUpToDate(done, () => done(this.#readHistory(request)), whenWritable);
   }
 
   /** Call after entries were applied. */
   onApplied(): void {
-    this.#waits.onReached(this.#node.store.revision);
+    this.#revisionWaits.onReached(this.#node.store.revision);
   }
 
-  #readLinearizable(request: Pick<ReadRequest, "minRevision">, done: Done, read: () => void): void {
+  #readLinearizable(
+    request: Pick<ReadRequest, "minRevision">,
+    done: ReplyCallback,
+    read: () => void,
+  ): void {
     this.#awaitReadIndex((outcome) => {
       if (outcome.kind === "ready") this.#whenAtRevision(request, done, read);
       else done(outcome);
@@ -96,11 +108,11 @@ export class ReadRequests {
    */
   #awaitReadIndex(done: (outcome: ReadOutcome) => void): void {
     const { progress, clock } = this.#node;
-    this.#batch.push(done);
-    if (this.#batch.length > 1) return;
+    this.#readIndexWaiters.push(done);
+    if (this.#readIndexWaiters.length > 1) return;
     clock.soon(() => {
-      const batch = this.#batch;
-      this.#batch = [];
+      const batch = this.#readIndexWaiters;
+      this.#readIndexWaiters = [];
       progress.readIndex((outcome) => {
         for (const waiter of batch) waiter(outcome);
       }, true);
@@ -110,7 +122,7 @@ export class ReadRequests {
   /** Waits for `minRevision`. The read stays linearizable, because the state only advances. */
   #whenAtRevision(
     { minRevision }: Pick<ReadRequest, "minRevision">,
-    done: Done,
+    done: ReplyCallback,
     read: () => void,
   ): void {
     const { store } = this.#node;
@@ -125,7 +137,7 @@ export class ReadRequests {
       else done({ code: "behind", message });
     };
     if (this.#node.progress.isStuck) finish(false);
-    else this.#waits.add(minRevision, waitMs, finish);
+    else this.#revisionWaits.add(minRevision, waitMs, finish);
   }
 
   #readHistory(request: HistoryRequest | RevisionAtRequest): ClientReply | Refusal {
@@ -142,16 +154,17 @@ export class ReadRequests {
   }
 
   #readStale(request: ReadRequest): ClientReply | Refusal {
-    const { freshness, driver } = this.#node;
-    const ageMs = freshness.ageMs(driver.live, driver.lastApplied);
+    const { readFreshness, driver } = this.#node;
+    const ageMs = readFreshness.ageMs(driver.live, driver.lastApplied);
     const { maxStalenessMs } = request;
     if (maxStalenessMs === null || ageMs <= maxStalenessMs) {
-      const reply = this.#read(request, ageMs);
-      const missing = ageMs === UNKNOWN_AGE_MS ? this.#findMissingWrite(reply, request) : null;
-      if (missing === null) return reply;
+      const reply = this.#readFromStore(request, ageMs);
+      const missingWriteText =
+        ageMs === UNKNOWN_AGE_MS ? this.#findMissingWrite(reply, request) : null;
+      if (missingWriteText === null) return reply;
       return {
         code: "behind",
-        message: `this node cannot serve the read yet: ${missing}`,
+        message: `this node cannot serve the read yet: ${missingWriteText}`,
       };
     }
     return tooStaleRefusal(ageMs, maxStalenessMs);
@@ -169,7 +182,7 @@ export class ReadRequests {
       : describeMissingWrite(null, false, driver);
   }
 
-  #read(request: ReadRequest, ageMs: number): ClientReply | Refusal {
+  #readFromStore(request: ReadRequest, ageMs: number): ClientReply | Refusal {
     const { store, driver } = this.#node;
     const { requestId, key } = request;
     const { revision } = store;

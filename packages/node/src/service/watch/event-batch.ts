@@ -4,10 +4,10 @@ import { compareBytes } from "../../kv/primitives/compare-bytes.ts";
 import { isInRange } from "../../kv/mvcc/key-range.ts";
 
 /** Limits of one message, so that the client gets events soon and the event loop is not blocked. */
-const EVENTS_MAX = 1000;
-const EVENT_BYTES_MAX: number = 256 * 1024;
+const MESSAGE_EVENTS_MAX = 1000;
+const MESSAGE_BYTES_MAX: number = 256 * 1024;
 /** Maximum number of changes scanned in one step for a watcher that is behind. */
-const SCAN_MAX = 4096;
+const SCANNED_CHANGES_MAX = 4096;
 
 /** Everything that decides which events a watcher gets next. */
 export interface WatchCursor {
@@ -16,14 +16,14 @@ export interface WatchCursor {
   /** The revision of the next change to consider: the first that was neither sent nor skipped. */
   revision: number;
   /** That change's offset within its revision (etcd's sub-revision). */
-  sub: number;
+  subRevision: number;
   /**
    * The changes to send, as positions in the store's change log. Null if the watcher has fallen
    * behind, and finds its changes by scanning the history.
    */
-  pending: number[] | null;
+  pendingPositions: number[] | null;
   /** The revision that has been sent only in part, or 0. */
-  partRevision: number;
+  partlySentRevision: number;
 }
 
 /**
@@ -35,50 +35,67 @@ export class EventBatch {
   /** The revision of the last event, or 0 if there is none. */
   lastRevision = 0;
   /**
-   * How many changes the batch consumes. They come from the cursor's `pending` list, or from the
-   * history if the watcher is scanning it.
+   * How many changes the batch consumes. They come from the cursor's `pendingPositions` list, or
+   * from the history if the watcher is scanning it.
    */
   readonly changeCount: number;
   readonly #store: KvStateMachine;
   /**
    * A copy of the cursor from before the batch, for comparison with other watchers' cursors. Its
-   * `pending` list holds only the changes that the batch consumes and the next change after them.
-   * That next change determines where the cursor ends up.
+   * `pendingPositions` list holds only the changes that the batch consumes and the next change
+   * after them. That next change determines where the cursor ends up.
    */
   readonly #startCursor: WatchCursor;
   #bytes = 0;
 
   /** Collects the events that follow `cursor`, without moving it. */
   constructor(store: KvStateMachine, cursor: WatchCursor) {
-    const { request, range, revision, sub, pending, partRevision } = cursor;
+    const { request, range, revision, subRevision, pendingPositions, partlySentRevision } = cursor;
     this.#store = store;
-    this.#startCursor = { request, range, revision, sub, pending: null, partRevision };
-    this.changeCount = pending === null ? this.#scan() : this.#collect(pending);
-    this.#startCursor.pending = pending?.slice(0, this.changeCount + 1) ?? null;
+    this.#startCursor = {
+      request,
+      range,
+      revision,
+      subRevision,
+      pendingPositions: null,
+      partlySentRevision,
+    };
+    this.changeCount =
+      pendingPositions === null
+        ? this.#collectFromHistory()
+        : this.#collectPending(pendingPositions);
+    this.#startCursor.pendingPositions = pendingPositions?.slice(0, this.changeCount + 1) ?? null;
   }
 
   /**
    * Whether the watcher at `cursor` can share this batch: it is due the same events, and would end
    * at the same position.
    */
-  canShareWith({ request, range, revision, sub, pending, partRevision }: WatchCursor): boolean {
+  canShareWith({
+    request,
+    range,
+    revision,
+    subRevision,
+    pendingPositions,
+    partlySentRevision,
+  }: WatchCursor): boolean {
     const startCursor = this.#startCursor;
-    const isAtStart =
+    const hasSameStart =
       revision === startCursor.revision &&
-      sub === startCursor.sub &&
-      partRevision === startCursor.partRevision;
-    if (!isAtStart || !hasSameFilters(request, startCursor.request)) return false;
-    if (pending === null) {
-      return startCursor.pending === null && isSameRange(range, startCursor.range);
+      subRevision === startCursor.subRevision &&
+      partlySentRevision === startCursor.partlySentRevision;
+    if (!hasSameStart || !hasSameFilters(request, startCursor.request)) return false;
+    if (pendingPositions === null) {
+      return startCursor.pendingPositions === null && isSameRange(range, startCursor.range);
     }
-    if (startCursor.pending === null) return false;
+    if (startCursor.pendingPositions === null) return false;
     for (let at = 0; at <= this.changeCount; at++) {
-      if (pending[at] !== startCursor.pending[at]) return false;
+      if (pendingPositions[at] !== startCursor.pendingPositions[at]) return false;
     }
     return true;
   }
 
-  #collect(pending: readonly number[]): number {
+  #collectPending(pending: readonly number[]): number {
     let count = 0;
     for (; count < pending.length && this.#canAdd(pending[count] ?? 0); count++) {
       this.#add(pending[count] ?? 0);
@@ -86,11 +103,11 @@ export class EventBatch {
     return count;
   }
 
-  #scan(): number {
-    const { range, revision, sub } = this.#startCursor;
+  #collectFromHistory(): number {
+    const { range, revision, subRevision } = this.#startCursor;
     const { changes } = this.#store;
-    const start = changes.placeOf(revision) + sub;
-    const stop = Math.min(changes.end, start + SCAN_MAX);
+    const start = changes.placeOf(revision) + subRevision;
+    const stop = Math.min(changes.end, start + SCANNED_CHANGES_MAX);
     let position = start;
     for (; position < stop && this.#canAdd(position); position++) {
       if (isInRange(range, this.#store.changedKeyAt(position))) this.#add(position);
@@ -104,9 +121,11 @@ export class EventBatch {
    * one revision.
    */
   #canAdd(position: number): boolean {
-    if (this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX) return false;
-    const { partRevision } = this.#startCursor;
-    return partRevision === 0 || this.#store.changes.revisionAt(position) <= partRevision;
+    if (this.events.length >= MESSAGE_EVENTS_MAX || this.#bytes >= MESSAGE_BYTES_MAX) return false;
+    const { partlySentRevision } = this.#startCursor;
+    return (
+      partlySentRevision === 0 || this.#store.changes.revisionAt(position) <= partlySentRevision
+    );
   }
 
   #add(position: number): void {

@@ -4,7 +4,7 @@ import type { Clock, Timer } from "../../ports/clock.ts";
  * A fan-out is "wide" if one change needs at least this many messages. Only wide fan-outs are
  * delayed.
  */
-const WIDE_MIN_MESSAGES = 20;
+const WIDE_FAN_OUT_MIN_MESSAGES = 20;
 /**
  * How much each notified connection adds to the pause after a wide fan-out. It is a few times the
  * cost of a socket write.
@@ -44,10 +44,10 @@ export class FanOutPacer<W extends PacedWatcher> {
   }
 
   /** Notifies the watchers that one change has woken, now or at the end of the pause. */
-  add(watchers: readonly W[]): void {
+  notifyOrDelay(watchers: readonly W[]): void {
     if (
-      watchers.length < WIDE_MIN_MESSAGES ||
-      pausesByRecipient(watchers).size < WIDE_MIN_MESSAGES
+      watchers.length < WIDE_FAN_OUT_MIN_MESSAGES ||
+      pausesByRecipient(watchers).size < WIDE_FAN_OUT_MIN_MESSAGES
     ) {
       for (const watcher of watchers) this.#notify(watcher);
       return;

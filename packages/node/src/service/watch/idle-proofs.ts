@@ -1,13 +1,13 @@
 import { hash } from "node:crypto";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { keyText } from "../../kv/primitives/compare-bytes.ts";
-import type { IdleRange } from "../../kv/mvcc/idle-range.ts";
+import type { IdleRangeScan } from "../../kv/mvcc/idle-range-scan.ts";
 import type { WatchCursor } from "./event-batch.ts";
 
 /** An incremental check that a key range had no events in compacted revisions. */
 interface Proof {
   readonly id: string;
-  readonly range: IdleRange;
+  readonly scan: IdleRangeScan;
   watcherCount: number;
   hasBegun: boolean;
 }
@@ -23,7 +23,7 @@ export class IdleProofs {
   readonly #byWatcher = new Map<WatchCursor, Proof>();
   readonly #byRange = new Map<string, Proof>();
   /** The proofs that are incomplete after their first step, oldest first. */
-  readonly #queue = new Set<Proof>();
+  readonly #unfinishedProofs = new Set<Proof>();
 
   constructor(store: KvStateMachine) {
     this.#store = store;
@@ -31,23 +31,23 @@ export class IdleProofs {
 
   /**
    * Returns the proof for the watcher's range, creating it if needed. The watcher keeps that proof
-   * until {@link leave} is called.
+   * until {@link release} is called.
    */
-  join(watcher: WatchCursor): IdleRange {
+  acquire(watcher: WatchCursor): IdleRangeScan {
     const existingProof = this.#byWatcher.get(watcher);
-    if (existingProof !== undefined) return existingProof.range;
+    if (existingProof !== undefined) return existingProof.scan;
     const { key, rangeEnd } = watcher.range;
     const { noPut } = watcher.request;
     const id = hash("sha256", `${noPut} ${key.length} ${keyText(key)}${keyText(rangeEnd)}`);
     let proof = this.#byRange.get(id);
-    if (proof?.range.covers(watcher.revision) !== true) {
-      const range = this.#store.idleRange({ key, rangeEnd, noPut });
-      proof = { id, range, watcherCount: 0, hasBegun: false };
+    if (proof?.scan.covers(watcher.revision) !== true) {
+      const scan = this.#store.idleRange({ key, rangeEnd, noPut });
+      proof = { id, scan, watcherCount: 0, hasBegun: false };
       this.#byRange.set(id, proof);
     }
     proof.watcherCount += 1;
     this.#byWatcher.set(watcher, proof);
-    return proof.range;
+    return proof.scan;
   }
 
   /**
@@ -57,21 +57,21 @@ export class IdleProofs {
   step(watcher: WatchCursor): void {
     const watcherProof = this.#byWatcher.get(watcher);
     if (watcherProof === undefined) return;
-    const [oldest = watcherProof] = this.#queue;
-    const proof = watcherProof.hasBegun && !watcherProof.range.isComplete ? oldest : watcherProof;
+    const [oldest = watcherProof] = this.#unfinishedProofs;
+    const proof = watcherProof.hasBegun && !watcherProof.scan.isComplete ? oldest : watcherProof;
     proof.hasBegun = true;
-    proof.range.step();
+    proof.scan.step();
     for (const affectedProof of [proof, watcherProof]) {
-      if (affectedProof.range.isComplete) this.#queue.delete(affectedProof);
-      else this.#queue.add(affectedProof);
+      if (affectedProof.scan.isComplete) this.#unfinishedProofs.delete(affectedProof);
+      else this.#unfinishedProofs.add(affectedProof);
     }
   }
 
-  leave(watcher: WatchCursor): void {
+  release(watcher: WatchCursor): void {
     const proof = this.#byWatcher.get(watcher);
     this.#byWatcher.delete(watcher);
     if (proof === undefined || --proof.watcherCount > 0) return;
-    this.#queue.delete(proof);
+    this.#unfinishedProofs.delete(proof);
     if (this.#byRange.get(proof.id) === proof) this.#byRange.delete(proof.id);
   }
 }

@@ -51,15 +51,19 @@ export class IntervalTree<Item extends Interval> {
   /** The intervals that contain `key`, in descending order of their start. */
   containing(key: string): Item[] {
     const found: Item[] = [];
-    collect(this.#root, key, found);
+    collectContaining(this.#root, key, found);
     return found;
   }
 }
 
-function collect<Item extends Interval>(root: Tree<Item>, key: string, found: Item[]): void {
+function collectContaining<Item extends Interval>(
+  root: Tree<Item>,
+  key: string,
+  found: Item[],
+): void {
   for (let tree = root; tree !== null && tree.maxEnd > key; tree = tree.left) {
     if (tree.item.start > key) continue;
-    collect(tree.right, key, found);
+    collectContaining(tree.right, key, found);
     if (tree.item.end > key) found.push(tree.item);
   }
 }
@@ -95,11 +99,11 @@ function removeItem<Item extends Interval>(tree: Tree<Item>, item: Item): Tree<I
 }
 
 function rebalance<Item extends Interval>(tree: TreeNode<Item>): TreeNode<Item> {
-  const excess = heightOf(tree.left) - heightOf(tree.right);
-  const tallerSide = excess > 0 ? "left" : "right";
-  const shorterSide = excess > 0 ? "right" : "left";
+  const balanceFactor = heightOf(tree.left) - heightOf(tree.right);
+  const tallerSide = balanceFactor > 0 ? "left" : "right";
+  const shorterSide = balanceFactor > 0 ? "right" : "left";
   const child = tree[tallerSide];
-  if (child === null || Math.abs(excess) < 2) return recompute(tree);
+  if (child === null || Math.abs(balanceFactor) < 2) return updateHeightAndMaxEnd(tree);
   if (heightOf(child[shorterSide]) > heightOf(child[tallerSide])) {
     tree[tallerSide] = rotate(child, shorterSide);
   }
@@ -111,15 +115,15 @@ function rotate<Item extends Interval>(
   tree: TreeNode<Item>,
   side: "left" | "right",
 ): TreeNode<Item> {
-  const other = side === "left" ? "right" : "left";
+  const oppositeSide = side === "left" ? "right" : "left";
   const child = tree[side];
   if (child === null) return tree;
-  tree[side] = child[other];
-  child[other] = recompute(tree);
-  return recompute(child);
+  tree[side] = child[oppositeSide];
+  child[oppositeSide] = updateHeightAndMaxEnd(tree);
+  return updateHeightAndMaxEnd(child);
 }
 
-function recompute<Item extends Interval>(tree: TreeNode<Item>): TreeNode<Item> {
+function updateHeightAndMaxEnd<Item extends Interval>(tree: TreeNode<Item>): TreeNode<Item> {
   const { item, left, right } = tree;
   tree.height = 1 + Math.max(heightOf(left), heightOf(right));
   tree.maxEnd = item.end;

@@ -2,7 +2,7 @@ import type { WatchEvent, WatchRequest } from "@quorate/wire";
 import { encodeEventsOnce } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { TURN_WORK, workOfBytes } from "../../ports/work.ts";
+import { WORK_BUDGET_PER_TURN, workOfBytes } from "../../ports/work.ts";
 import { TurnQueue } from "../turn-queue.ts";
 import { EventBatch, type WatchCursor } from "./event-batch.ts";
 import { FanOutPacer } from "./fan-out-pacer.ts";
@@ -10,37 +10,37 @@ import { IdleProofs } from "./idle-proofs.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
-const PENDING_MAX = 1024;
+const PENDING_PER_WATCHER_MAX = 1024;
 /**
  * Maximum number of queued changes across all watchers, at 8 bytes each. Regardless of this limit,
- * each watcher may queue `PENDING_MIN` changes, because the node budgets a fixed amount of memory
- * for every watch, which covers them.
+ * each watcher may queue `PENDING_PER_WATCHER_GUARANTEED` changes, because the node budgets a fixed
+ * amount of memory for every watch, which covers them.
  */
-const PENDING_ALL_MAX: number = 1024 * 1024;
-const PENDING_MIN = 32;
+const PENDING_TOTAL_MAX: number = 1024 * 1024;
+const PENDING_PER_WATCHER_GUARANTEED = 32;
 /** Maximum number of changes that one dispatch queues in total. Further watchers scan instead. */
-const DISPATCHED_MAX = 500_000;
+const QUEUED_PER_DISPATCH_MAX = 500_000;
 /**
  * The cost of examining one change for a watcher, apart from building its event. Costs are in work
- * units of about 50 ns. One event loop iteration has a budget of `TURN_WORK` units.
+ * units of about 50 ns. One event loop iteration has a budget of `WORK_BUDGET_PER_TURN` units.
  */
-const CHANGE_WORK = 4;
+const WORK_PER_CHANGE = 4;
 /**
  * Work units for looking up the watchers of a key, not counting the key's bytes. Waking them costs
  * the same again.
  */
-const LOOKUP_WORK = 30;
+const WORK_PER_LOOKUP = 30;
 /**
- * An idle watcher is notified of the store's revision this often, so that it can resume from there after a
- * compaction. With many watchers the interval grows, up to the maximum.
+ * An idle watcher is notified of the store's revision this often, so that it can resume from there
+ * after a compaction. With many watchers the interval grows, up to the maximum.
  */
-const PROGRESS_MIN_MS = 500;
-const PROGRESS_MAX_MS = 10_000;
+const PROGRESS_INTERVAL_MIN_MS = 500;
+const PROGRESS_INTERVAL_MAX_MS = 10_000;
 /**
  * The maximum interval for a watcher that requests progress notifications. A client that caches
  * keys locally relies on these notifications to know that its cache is current.
  */
-const WANTED_PROGRESS_MAX_MS = 2000;
+const REQUESTED_PROGRESS_INTERVAL_MAX_MS = 2000;
 const PROGRESS_MS_PER_WATCHER = 2;
 /**
  * Changes are retained for one to two of these intervals, so that a compaction does not end a watch
@@ -84,7 +84,7 @@ export interface Watcher extends WatchCursor {
   readonly sink: WatchSink;
   /** All events up to this revision have been sent. */
   sentRevision: number;
-  sentMs: number;
+  lastSentAtMs: number;
 }
 
 /**
@@ -98,7 +98,7 @@ export class WatchHub {
   readonly #store: KvStateMachine;
   readonly #clock: Clock;
   readonly #watchers = new Set<Watcher>();
-  readonly #index = new WatcherIndex<Watcher>();
+  readonly #caughtUpWatcherIndex = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
   readonly #turnQueue: TurnQueue;
   /** Checks that a watcher's key range had no events in compacted revisions. */
@@ -144,7 +144,7 @@ export class WatchHub {
     this.#isStopping = true;
     this.#dispatch();
     this.#pacer.flush();
-    this.#notifyIdle();
+    this.#wakeWatchersDueProgress();
   }
 
   /** Drops all watchers without notifying them. */
@@ -159,8 +159,9 @@ export class WatchHub {
   open(request: WatchRequest, sink: WatchSink): Watcher | null {
     const { revision, compactRevision, requestedCompaction } = this.#store;
     const { startRevision, minRevision } = request;
-    const oldest = sink.skipsCompacted === true ? requestedCompaction : compactRevision;
-    if (startRevision !== 0 && startRevision < oldest) return null;
+    const oldestAllowedRevision =
+      sink.skipsCompacted === true ? requestedCompaction : compactRevision;
+    if (startRevision !== 0 && startRevision < oldestAllowedRevision) return null;
     // Skip what the client has seen on another node, even if this node has not applied it yet.
     const start = startRevision === 0 ? Math.max(revision, minRevision) + 1 : startRevision;
     const watcher: Watcher = {
@@ -168,11 +169,11 @@ export class WatchHub {
       range: { key: request.key.slice(), rangeEnd: request.rangeEnd.slice() },
       sink,
       revision: start,
-      sub: 0,
-      pending: null,
-      partRevision: 0,
+      subRevision: 0,
+      pendingPositions: null,
+      partlySentRevision: 0,
       sentRevision: start - 1,
-      sentMs: this.#clock.nowMs(),
+      lastSentAtMs: this.#clock.nowMs(),
     };
     // Without watchers nothing was dispatched, so skip those changes.
     if (this.#watchers.size === 0) this.#skipToEnd();
@@ -180,14 +181,14 @@ export class WatchHub {
     if (start > revision) this.#markCaughtUp(watcher);
     else sink.ready(watcher);
     this.#retentionTimer ??= this.#clock.after(RETENTION_INTERVAL_MS, () => this.#retentionTick());
-    this.#progressTimer ??= this.#clock.after(PROGRESS_MIN_MS, () => this.#progressTick());
+    this.#progressTimer ??= this.#clock.after(PROGRESS_INTERVAL_MIN_MS, () => this.#progressTick());
     return watcher;
   }
 
   close(watcher: Watcher): void {
-    if (watcher.pending !== null) this.#index.remove(watcher);
+    if (watcher.pendingPositions !== null) this.#caughtUpWatcherIndex.remove(watcher);
     this.#watchers.delete(watcher);
-    this.#idleRangeProofs.leave(watcher);
+    this.#idleRangeProofs.release(watcher);
     if (this.#watchers.size > 0) return;
     this.#store.holdChanges(Infinity);
     this.#lastBatch = null;
@@ -197,7 +198,7 @@ export class WatchHub {
    * Call after entries were applied. Dispatches their changes at the end of this loop iteration,
    * and returns whether such a dispatch is due.
    */
-  applied(): boolean {
+  onApplied(): boolean {
     // Discard the cached batch: a compaction may have removed the previous values (`prevKv`) that
     // its events carry.
     this.#lastBatch = null;
@@ -209,16 +210,16 @@ export class WatchHub {
   }
 
   /** Call after a snapshot has replaced the state, which invalidates all positions. */
-  restored(): void {
+  onSnapshotRestored(): void {
     this.#lastBatch = null;
     for (const watcher of this.#watchers) {
       // Nothing was pending for this watcher, so it is up to date with the last dispatch.
-      if (watcher.pending?.length === 0 && watcher.revision <= this.#dispatchedRevision) {
+      if (watcher.pendingPositions?.length === 0 && watcher.revision <= this.#dispatchedRevision) {
         watcher.revision = this.#dispatchedRevision + 1;
-        watcher.sub = 0;
+        watcher.subRevision = 0;
       }
       this.#markBehind(watcher);
-      this.#idleRangeProofs.leave(watcher);
+      this.#idleRangeProofs.release(watcher);
       watcher.sink.ready(watcher);
     }
     if (this.#watchers.size > 0) this.#skipToEnd();
@@ -230,17 +231,17 @@ export class WatchHub {
    */
   next(watcher: Watcher): WatchMessage | "compacted" | null {
     if (this.#isCompacted(watcher)) return this.#skipCompacted(watcher);
-    const last = this.#lastBatch;
-    if (last?.canShareWith(watcher) === true) {
-      if (watcher.sink.isSentPerWatch !== true) encodeEventsOnce(last.events);
-      return this.#advance(watcher, last);
+    const lastBatch = this.#lastBatch;
+    if (lastBatch?.canShareWith(watcher) === true) {
+      if (watcher.sink.isSentPerWatch !== true) encodeEventsOnce(lastBatch.events);
+      return this.#advance(watcher, lastBatch);
     }
     // Apply the work budget. The sink's limit on bytes per iteration is not enough, because a long
     // scan may find nothing to send.
-    if (watcher.pending?.length !== 0 && this.#deferIfOverBudget(watcher)) return null;
+    if (watcher.pendingPositions?.length !== 0 && this.#deferIfOverBudget(watcher)) return null;
     const { work } = this.#store;
     const batch = new EventBatch(this.#store, watcher);
-    this.#turnQueue.charge(this.#store.work - work + CHANGE_WORK * batch.changeCount);
+    this.#turnQueue.charge(this.#store.work - work + WORK_PER_CHANGE * batch.changeCount);
     if (batch.events.length > 0) this.#lastBatch = batch;
     return this.#advance(watcher, batch);
   }
@@ -250,7 +251,7 @@ export class WatchHub {
    * the next events of `watcher`, marks them as sent to it and returns true. Otherwise returns
    * false and changes nothing.
    */
-  share(watcher: Watcher, events: readonly WatchEvent[]): boolean {
+  tryShareEvents(watcher: Watcher, events: readonly WatchEvent[]): boolean {
     const batch = this.#lastBatch;
     if (batch?.events !== events || !batch.canShareWith(watcher)) return false;
     this.#advance(watcher, batch);
@@ -260,19 +261,19 @@ export class WatchHub {
   /** Moves the watcher back to the start of `revision`, from where it scans the history. */
   rewind(watcher: Watcher, revision: number): void {
     this.#markBehind(watcher);
-    this.#idleRangeProofs.leave(watcher);
+    this.#idleRangeProofs.release(watcher);
     watcher.revision = revision;
-    watcher.sub = 0;
-    watcher.partRevision = 0;
+    watcher.subRevision = 0;
+    watcher.partlySentRevision = 0;
     watcher.sentRevision = Math.min(watcher.sentRevision, revision - 1);
   }
 
   /** Whether the watcher is behind, current or ahead. Do not call while entries are being applied. */
-  standing(watcher: Watcher): WatchSyncState {
+  syncState(watcher: Watcher): WatchSyncState {
     if (!this.#isDispatchPaused && this.#dispatchPosition < this.#store.changes.end) {
       this.#dispatch();
     }
-    if (this.#isDispatchPaused || watcher.pending?.length !== 0) return "behind";
+    if (this.#isDispatchPaused || watcher.pendingPositions?.length !== 0) return "behind";
     return watcher.revision > this.#store.revision + 1 ? "ahead" : "current";
   }
 
@@ -284,7 +285,7 @@ export class WatchHub {
       this.#dispatch();
       if (this.#store.compactRevision <= this.#checkedCompactRevision) return;
       this.#checkedCompactRevision = this.#store.compactRevision;
-      this.#notifyIdle();
+      this.#wakeWatchersDueProgress();
     });
   }
 
@@ -292,9 +293,9 @@ export class WatchHub {
     if (this.#watchers.has(watcher)) watcher.sink.ready(watcher);
   }
 
-  #isCompacted({ pending, revision }: Watcher): boolean {
-    if (pending === null) return revision < this.#store.compactRevision;
-    return (pending[0] ?? Infinity) < this.#store.changes.start;
+  #isCompacted({ pendingPositions, revision }: Watcher): boolean {
+    if (pendingPositions === null) return revision < this.#store.compactRevision;
+    return (pendingPositions[0] ?? Infinity) < this.#store.changes.start;
   }
 
   #deferIfOverBudget(watcher: Watcher): boolean {
@@ -304,9 +305,11 @@ export class WatchHub {
   }
 
   #skipCompacted(watcher: Watcher): WatchMessage | "compacted" | null {
-    const { sink, request, revision, pending, partRevision } = watcher;
-    if (sink.skipsCompacted !== true || pending !== null || partRevision > 0) return "compacted";
-    const proof = this.#idleRangeProofs.join(watcher);
+    const { sink, request, revision, pendingPositions, partlySentRevision } = watcher;
+    if (sink.skipsCompacted !== true || pendingPositions !== null || partlySentRevision > 0) {
+      return "compacted";
+    }
+    const proof = this.#idleRangeProofs.acquire(watcher);
     if (this.#deferIfOverBudget(watcher)) return null;
     const { work } = this.#store;
     this.#idleRangeProofs.step(watcher);
@@ -315,24 +318,24 @@ export class WatchHub {
     if (events === null || proof.refutes(revision)) return "compacted";
     sink.ready(watcher);
     if (!proof.isComplete) return null;
-    this.#idleRangeProofs.leave(watcher);
+    this.#idleRangeProofs.release(watcher);
     watcher.revision = proof.nextRevision ?? this.#store.revision + 1;
-    watcher.sub = 0;
+    watcher.subRevision = 0;
     return events.length === 0 ? null : { revision, isPart: false, events };
   }
 
   /** Moves the watcher past `batch`, which must hold its next events. */
   #advance(watcher: Watcher, batch: EventBatch): WatchMessage | null {
     const { changes } = this.#store;
-    const { pending } = watcher;
-    if (pending === null) {
-      const position = changes.placeOf(watcher.revision) + watcher.sub + batch.changeCount;
+    const { pendingPositions } = watcher;
+    if (pendingPositions === null) {
+      const position = changes.placeOf(watcher.revision) + watcher.subRevision + batch.changeCount;
       this.#moveTo(watcher, position);
       if (position === changes.end) this.#markCaughtUp(watcher);
       else watcher.sink.ready(watcher);
     } else {
-      pending.splice(0, batch.changeCount);
-      const [nextPending] = pending;
+      pendingPositions.splice(0, batch.changeCount);
+      const [nextPending] = pendingPositions;
       // A watcher that has scanned, or starts later, can be ahead of the dispatch.
       const watcherPosition =
         this.#dispatchPosition < changes.end ? changes.placeOf(watcher.revision) : 0;
@@ -343,7 +346,7 @@ export class WatchHub {
     // The client has received part of a revision and is waiting for the rest. The dispatch has
     // paused within that revision, and will not wake this watcher unless it finds another event for
     // it. So schedule a wake-up here, to send the revision's final message.
-    if (watcher.partRevision > 0 && pending?.length === 0) {
+    if (watcher.partlySentRevision > 0 && pendingPositions?.length === 0) {
       this.#turnQueue.add(watcher.sink, () => this.#wake(watcher));
     }
     return message;
@@ -351,15 +354,15 @@ export class WatchHub {
 
   #buildMessage(watcher: Watcher, { events, lastRevision }: EventBatch): WatchMessage | null {
     const { revision } = watcher;
-    const wasMidRevision = watcher.partRevision > 0;
-    const isPart = lastRevision === revision || watcher.partRevision === revision;
-    watcher.partRevision = isPart ? revision : 0;
+    const wasMidRevision = watcher.partlySentRevision > 0;
+    const isPart = lastRevision === revision || watcher.partlySentRevision === revision;
+    watcher.partlySentRevision = isPart ? revision : 0;
     const nowMs = this.#clock.nowMs();
     const isProgressDue = !isPart && this.#needsProgress(watcher, nowMs);
     // After a partial revision the client waits for the final message, even if that has no events.
     if (events.length === 0 && !isProgressDue && (isPart || !wasMidRevision)) return null;
     if (!isPart) watcher.sentRevision = Math.max(watcher.sentRevision, revision - 1);
-    watcher.sentMs = nowMs;
+    watcher.lastSentAtMs = nowMs;
     return { revision: isPart ? revision : revision - 1, isPart, events };
   }
 
@@ -368,24 +371,24 @@ export class WatchHub {
     const { changes, revision } = this.#store;
     if (position >= changes.end) {
       watcher.revision = Math.max(watcher.revision, revision + 1);
-      watcher.sub = 0;
+      watcher.subRevision = 0;
       return;
     }
     watcher.revision = changes.revisionAt(position);
-    watcher.sub = position - changes.placeOf(watcher.revision);
+    watcher.subRevision = position - changes.placeOf(watcher.revision);
   }
 
   /** Ends the watcher's scan. From now on, changes are dispatched to it through the index. */
   #markCaughtUp(watcher: Watcher): void {
-    if (watcher.pending !== null) return;
-    watcher.pending = [];
-    this.#index.add(watcher);
+    if (watcher.pendingPositions !== null) return;
+    watcher.pendingPositions = [];
+    this.#caughtUpWatcherIndex.add(watcher);
   }
 
   #markBehind(watcher: Watcher): void {
-    if (watcher.pending === null) return;
-    watcher.pending = null;
-    this.#index.remove(watcher);
+    if (watcher.pendingPositions === null) return;
+    watcher.pendingPositions = null;
+    this.#caughtUpWatcherIndex.remove(watcher);
   }
 
   /**
@@ -395,9 +398,11 @@ export class WatchHub {
   #skipUnwatched(): boolean {
     const { end } = this.#store.changes;
     // Leave a large number of changes to `#dispatch`, which can pause, unlike this loop.
-    if (end - this.#dispatchPosition > TURN_WORK / 4) return false;
+    if (end - this.#dispatchPosition > WORK_BUDGET_PER_TURN / 4) return false;
     for (let position = this.#dispatchPosition; position < end; position++) {
-      if (this.#index.mayHaveWatchers(this.#store.changedDigestAt(position))) return false;
+      if (this.#caughtUpWatcherIndex.mayHaveWatchers(this.#store.changedDigestAt(position))) {
+        return false;
+      }
     }
     this.#dispatchPosition = end;
     this.#dispatchedRevision = this.#store.revision;
@@ -412,28 +417,33 @@ export class WatchHub {
     const { changes } = this.#store;
     let queued = 0;
     let position = this.#dispatchPosition;
-    for (let work = 0; position < changes.end && work < TURN_WORK; position++) {
+    for (let work = 0; position < changes.end && work < WORK_BUDGET_PER_TURN; position++) {
       work += 1;
-      if (!this.#index.mayHaveWatchers(this.#store.changedDigestAt(position))) continue;
+      if (!this.#caughtUpWatcherIndex.mayHaveWatchers(this.#store.changedDigestAt(position))) {
+        continue;
+      }
       const revision = changes.revisionAt(position);
       const key = this.#store.changedKeyAt(position);
       const woken: Watcher[] = [];
-      this.#index.visit(key, (watcher) => {
+      this.#caughtUpWatcherIndex.visit(key, (watcher) => {
         // The watcher starts later, or has already scanned this change while it was behind.
-        if (revision < watcher.revision || watcher.pending === null) return;
-        if (watcher.pending.length === 0) {
+        if (revision < watcher.revision || watcher.pendingPositions === null) return;
+        if (watcher.pendingPositions.length === 0) {
           watcher.revision = revision;
-          watcher.sub = woken[0]?.sub ?? position - changes.placeOf(revision);
+          watcher.subRevision = woken[0]?.subRevision ?? position - changes.placeOf(revision);
           woken.push(watcher);
         }
-        watcher.pending.push(position);
+        watcher.pendingPositions.push(position);
         queued += 1;
-        if (watcher.pending.length > this.#pendingMax || queued > DISPATCHED_MAX) {
+        if (
+          watcher.pendingPositions.length > this.#pendingMax ||
+          queued > QUEUED_PER_DISPATCH_MAX
+        ) {
           this.#markBehind(watcher);
         }
       });
-      this.#pacer.add(woken);
-      work += LOOKUP_WORK * (woken.length > 0 ? 2 : 1) + workOfBytes(key.length);
+      this.#pacer.notifyOrDelay(woken);
+      work += WORK_PER_LOOKUP * (woken.length > 0 ? 2 : 1) + workOfBytes(key.length);
     }
     this.#dispatchPosition = position;
     this.#isDispatchPaused = position < changes.end;
@@ -452,27 +462,34 @@ export class WatchHub {
   }
 
   get #pendingMax(): number {
-    return Math.min(PENDING_MAX, Math.max(PENDING_MIN, PENDING_ALL_MAX / this.#watchers.size));
+    return Math.min(
+      PENDING_PER_WATCHER_MAX,
+      Math.max(PENDING_PER_WATCHER_GUARANTEED, PENDING_TOTAL_MAX / this.#watchers.size),
+    );
   }
 
-  get #progressMs(): number {
+  get #progressIntervalMs(): number {
     const scaledMs = this.#watchers.size * PROGRESS_MS_PER_WATCHER;
-    return Math.min(PROGRESS_MAX_MS, Math.max(PROGRESS_MIN_MS, scaledMs));
+    return Math.min(PROGRESS_INTERVAL_MAX_MS, Math.max(PROGRESS_INTERVAL_MIN_MS, scaledMs));
   }
 
   /** Progress is due immediately if the client could no longer resume from its last revision. */
-  #needsProgress({ request, sentRevision, sentMs }: Watcher, nowMs: number): boolean {
+  #needsProgress({ request, sentRevision, lastSentAtMs }: Watcher, nowMs: number): boolean {
     const { revision, compactRevision } = this.#store;
     // A watch that waits for a future revision is sent nothing before it.
     if (sentRevision >= revision) return false;
     if (this.#isStopping) return true;
-    const maxMs = request.wantsProgress === true ? WANTED_PROGRESS_MAX_MS : PROGRESS_MAX_MS;
+    const maxMs =
+      request.wantsProgress === true
+        ? REQUESTED_PROGRESS_INTERVAL_MAX_MS
+        : PROGRESS_INTERVAL_MAX_MS;
     return (
-      sentRevision + 1 < compactRevision || nowMs - sentMs >= Math.min(maxMs, this.#progressMs)
+      sentRevision + 1 < compactRevision ||
+      nowMs - lastSentAtMs >= Math.min(maxMs, this.#progressIntervalMs)
     );
   }
 
-  #notifyIdle(): void {
+  #wakeWatchersDueProgress(): void {
     const nowMs = this.#clock.nowMs();
     for (const watcher of this.#watchers) {
       if (this.#needsProgress(watcher, nowMs)) watcher.sink.ready(watcher);
@@ -482,8 +499,8 @@ export class WatchHub {
   #progressTick(): void {
     this.#progressTimer = null;
     if (this.#watchers.size === 0) return;
-    this.#notifyIdle();
-    const tickMs = Math.min(PROGRESS_MIN_MS, this.#progressMs / 2);
+    this.#wakeWatchersDueProgress();
+    const tickMs = Math.min(PROGRESS_INTERVAL_MIN_MS, this.#progressIntervalMs / 2);
     this.#progressTimer = this.#clock.after(tickMs, () => this.#progressTick());
   }
 

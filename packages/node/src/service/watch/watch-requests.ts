@@ -1,5 +1,5 @@
 import type { WatchCreated, WatchEvents, WatchRequest } from "@quorate/wire";
-import { isKeySize } from "../../kv/commands/kv-command.ts";
+import { isValidKeySize } from "../../kv/commands/kv-command.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
@@ -26,14 +26,14 @@ export interface OpenWatch {
    * returned. If it is this watch's next message too, this watch moves past it and returns true,
    * and the caller must deliver it.
    */
-  share(message: WatchEvents): boolean;
+  advanceIfNext(message: WatchEvents): boolean;
   /**
    * Moves the watch back, so that `next` returns the events from `revision` on again. The caller
    * must not have delivered any of them.
    */
   rewind(revision: number): void;
   /** Whether the watch is behind, current with or ahead of the store's revision. */
-  standing(): WatchSyncState;
+  syncState(): WatchSyncState;
   close(): void;
 }
 
@@ -70,9 +70,9 @@ export class WatchRequests {
         }
         return message === null ? null : { type: "WatchEvents", requestId, ...message };
       },
-      share: ({ events }) => hub.share(watcher, events),
+      advanceIfNext: ({ events }) => hub.tryShareEvents(watcher, events),
       rewind: (to) => hub.rewind(watcher, to),
-      standing: () => hub.standing(watcher),
+      syncState: () => hub.syncState(watcher),
       close: () => hub.close(watcher),
     };
   }
@@ -80,7 +80,7 @@ export class WatchRequests {
   #validate({ key, minRevision }: WatchRequest): Refusal | null {
     if (!hasFeature(this.#store, "mvcc")) return { code: "notUpgraded" };
     if (key.length === 0) return { code: "invalid", message: "key is not provided" };
-    if (!isKeySize(key.length)) return keySizeRefusal(key);
+    if (!isValidKeySize(key.length)) return keySizeRefusal(key);
     if (minRevision < Number.MAX_SAFE_INTEGER) return null;
     return { code: "invalid", message: `minRevision ${minRevision} is too large` };
   }

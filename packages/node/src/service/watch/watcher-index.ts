@@ -5,7 +5,7 @@ import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
 import { type Interval, IntervalTree } from "./interval-tree.ts";
 
 /** A watcher's range must not change while the watcher is in the index. */
-export interface Watched {
+export interface WatcherWithRange {
   readonly range: KeyRange;
 }
 
@@ -13,7 +13,7 @@ export interface Watched {
  * The end of an unbounded range. Keys are strings with one byte per character, so this sorts after
  * all of them.
  */
-const NO_END = "\u0100";
+const UNBOUNDED_END = "\u0100";
 
 /**
  * A key's bucket is the low 30 bits of its digest (hash). V8 stores such small integers unboxed,
@@ -22,10 +22,10 @@ const NO_END = "\u0100";
 const BUCKET_MASK = 0x3fff_ffff;
 
 /** Finds the watchers of a key without scanning all watchers. */
-export class WatcherIndex<W extends Watched> {
+export class WatcherIndex<W extends WatcherWithRange> {
   readonly #byKey = new Map<string, Set<W>>();
   /** The number of watched keys in each non-empty bucket. */
-  readonly #keysInBucket = new Map<number, number>();
+  readonly #keyCountByBucket = new Map<number, number>();
   readonly #byRange = new IntervalTree<Interval & { readonly watchers: Set<W> }>();
 
   add(watcher: W): void {
@@ -38,10 +38,10 @@ export class WatcherIndex<W extends Watched> {
       else watchers.add(watcher);
       return;
     }
-    const interval = { start, end: endText(watcher.range) };
-    const known = this.#byRange.find(interval);
-    if (known === null) this.#byRange.add({ ...interval, watchers: new Set([watcher]) });
-    else known.watchers.add(watcher);
+    const interval = { start, end: rangeEndText(watcher.range) };
+    const existingInterval = this.#byRange.find(interval);
+    if (existingInterval === null) this.#byRange.add({ ...interval, watchers: new Set([watcher]) });
+    else existingInterval.watchers.add(watcher);
   }
 
   remove(watcher: W): void {
@@ -55,7 +55,7 @@ export class WatcherIndex<W extends Watched> {
       this.#adjustBucketCount(key, -1);
       return;
     }
-    const interval = this.#byRange.find({ start, end: endText(watcher.range) });
+    const interval = this.#byRange.find({ start, end: rangeEndText(watcher.range) });
     interval?.watchers.delete(watcher);
     if (interval?.watchers.size === 0) this.#byRange.remove(interval);
   }
@@ -65,7 +65,7 @@ export class WatcherIndex<W extends Watched> {
    * digest is watched. True may be a false positive.
    */
   mayHaveWatchers(digest: number): boolean {
-    return !this.#byRange.isEmpty || this.#keysInBucket.has(digest & BUCKET_MASK);
+    return !this.#byRange.isEmpty || this.#keyCountByBucket.has(digest & BUCKET_MASK);
   }
 
   /** Calls `visit` for each watcher of `key`. The callback may remove the watcher that it is given. */
@@ -80,13 +80,13 @@ export class WatcherIndex<W extends Watched> {
 
   #adjustBucketCount(key: Uint8Array, change: number): void {
     const bucket = digestOf(key) & BUCKET_MASK;
-    const count = (this.#keysInBucket.get(bucket) ?? 0) + change;
-    if (count === 0) this.#keysInBucket.delete(bucket);
-    else this.#keysInBucket.set(bucket, count);
+    const count = (this.#keyCountByBucket.get(bucket) ?? 0) + change;
+    if (count === 0) this.#keyCountByBucket.delete(bucket);
+    else this.#keyCountByBucket.set(bucket, count);
   }
 }
 
-function endText(range: KeyRange): string {
+function rangeEndText(range: KeyRange): string {
   const end = endOf(range);
-  return end === null ? NO_END : keyText(end);
+  return end === null ? UNBOUNDED_END : keyText(end);
 }

@@ -12,7 +12,7 @@ const TIMESTAMP_GAP_MAX_MS = 1250;
  * this. The gap can be long if there are no leases, because then no periodic timestamps are
  * proposed.
  */
-const IDLE_MAX_MS = 10_000;
+const IDLE_ADVANCE_MAX_MS = 10_000;
 
 type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
 
@@ -39,18 +39,18 @@ export class ClusterClock {
   /** Null before the first step. */
   #currentTerm: Term | null = null;
   /** When this node last heard from the leader of its term. */
-  #leaderContactMs = -Infinity;
+  #lastLeaderContactMs = -Infinity;
   /**
    * When this node lost contact with its leader. Null once it again has a leader that has committed
    * an entry.
    */
-  #leaderLostMs: number | null = -Infinity;
-  #leaderTerm: Term = 0;
+  #leaderLostAtMs: number | null = -Infinity;
+  #lastTermAsLeader: Term = 0;
   /**
    * Whether this leader has applied an entry of its own term, so that the store has all leases
    * granted in earlier terms.
    */
-  #isCaughtUp = false;
+  #hasAppliedOwnTerm = false;
   /**
    * The local time at which this leader was last known to be able to commit, and the cluster time
    * at that moment.
@@ -58,17 +58,17 @@ export class ClusterClock {
   #lastAvailableLocalMs = 0;
   #lastAvailableClusterMs = 0;
 
-  /** `newestMs` returns the timestamp of the newest command in the log, or null. */
+  /** `getNewestStampMs` returns the timestamp of the newest command in the log, or null. */
   constructor(
     nowMs: () => number,
     store: Store,
-    newestMs: () => number | null,
+    getNewestStampMs: () => number | null,
     messageDelayMs = 0,
   ) {
     this.#outages = new Outages(messageDelayMs);
     this.#nowMs = nowMs;
     this.#store = store;
-    this.#newestStampMs = newestMs;
+    this.#newestStampMs = getNewestStampMs;
     this.#lastEntryReceivedMs = nowMs();
   }
 
@@ -87,7 +87,9 @@ export class ClusterClock {
     // them.
     if (!isSameLog && !becameLeader) this.#lastEntryReceivedMs = nowMs;
     if (after.role === "leader") {
-      if (after.currentTerm !== this.#leaderTerm) this.#beginLeadership(after.currentTerm, nowMs);
+      if (after.currentTerm !== this.#lastTermAsLeader) {
+        this.#beginLeadership(after.currentTerm, nowMs);
+      }
       const wasIdle = before.commitIndex === before.lastLogIndex;
       if (acceptsWrites && (hasCommitted || wasIdle)) this.#recordAvailable(nowMs);
     }
@@ -97,13 +99,13 @@ export class ClusterClock {
   /** Call before the core receives `message`. */
   onMessage({ type, term }: RaftMessage): void {
     const isFromLeader = type === "AppendEntries" || type === "InstallSnapshot";
-    if (isFromLeader && term === this.#currentTerm) this.#leaderContactMs = this.#nowMs();
+    if (isFromLeader && term === this.#currentTerm) this.#lastLeaderContactMs = this.#nowMs();
   }
 
   /** Call after an entry of `term` was applied. */
   onApplied(term: Term): void {
-    if (this.#isCaughtUp || term !== this.#leaderTerm) return;
-    this.#isCaughtUp = true;
+    if (this.#hasAppliedOwnTerm || term !== this.#lastTermAsLeader) return;
+    this.#hasAppliedOwnTerm = true;
     this.#recordAvailable(this.#nowMs());
   }
 
@@ -115,7 +117,7 @@ export class ClusterClock {
   /** The timestamp, in whole ms, for a command that is proposed now in `term`. */
   stamp(term: Term): number {
     const nowMs = this.#nowMs();
-    if (term !== this.#leaderTerm) this.#beginLeadership(term, nowMs);
+    if (term !== this.#lastTermAsLeader) this.#beginLeadership(term, nowMs);
     return Math.floor(this.#timeAt(nowMs));
   }
 
@@ -125,9 +127,9 @@ export class ClusterClock {
    */
   #trackLeader(before: RaftView, after: RaftView, nowMs: number): void {
     if (before.leaderId === after.leaderId) return;
-    if (before.role === "leader") this.#leaderLostMs ??= nowMs;
-    else if (before.leaderId !== null) this.#leaderLostMs ??= this.#leaderContactMs;
-    if (after.leaderId !== null) this.#leaderContactMs = nowMs;
+    if (before.role === "leader") this.#leaderLostAtMs ??= nowMs;
+    else if (before.leaderId !== null) this.#leaderLostAtMs ??= this.#lastLeaderContactMs;
+    if (after.leaderId !== null) this.#lastLeaderContactMs = nowMs;
   }
 
   /**
@@ -136,31 +138,34 @@ export class ClusterClock {
    * would reset it.
    */
   #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
-    if (leaderId === null || this.#leaderLostMs === null) return;
-    if (role !== "leader") this.#outages.recordDowntime(nowMs - this.#leaderLostMs, nowMs);
-    this.#leaderLostMs = null;
+    if (leaderId === null || this.#leaderLostAtMs === null) return;
+    if (role !== "leader") this.#outages.recordDowntime(nowMs - this.#leaderLostAtMs, nowMs);
+    this.#leaderLostAtMs = null;
   }
 
   #beginLeadership(term: Term, nowMs: number): void {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
-    const silentMs = nowMs - this.#lastEntryReceivedMs;
+    const sinceLastEntryMs = nowMs - this.#lastEntryReceivedMs;
     // This node may have noticed the leader's loss late: both may have been frozen, or the leader
     // may have been unable to write. While there are leases, a working leader sends timestamps
     // regularly. So the time by which the next timestamp is overdue also counts as downtime.
-    const overdueMs = leaseCount > 0 ? silentMs - TIMESTAMP_GAP_MAX_MS : 0;
-    const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostMs ?? nowMs));
-    this.#leaderTerm = term;
-    this.#isCaughtUp = false;
+    const overdueMs = leaseCount > 0 ? sinceLastEntryMs - TIMESTAMP_GAP_MAX_MS : 0;
+    const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostAtMs ?? nowMs));
+    this.#lastTermAsLeader = term;
+    this.#hasAppliedOwnTerm = false;
     this.#lastAvailableLocalMs = nowMs;
     // Start a new store's clock at `GRACE_MAX_MS` instead of 0, so that setting it back after an
     // outage cannot make it negative.
     if (newestMs === 0) this.#lastAvailableClusterMs = GRACE_MAX_MS;
     else if (this.#outages.isOutage(downMs, nowMs)) {
-      this.#lastAvailableClusterMs = this.#setBack(newestMs, downMs);
+      this.#lastAvailableClusterMs = this.#timeAfterOutage(newestMs, downMs);
     } else {
-      const countedMs = Math.max(0, silentMs - downMs + this.#outages.chargedMs(downMs));
-      this.#lastAvailableClusterMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
+      const countedMs = Math.max(
+        0,
+        sinceLastEntryMs - downMs + this.#outages.elapsedLeaseTimeMs(downMs),
+      );
+      this.#lastAvailableClusterMs = newestMs + Math.min(countedMs, IDLE_ADVANCE_MAX_MS);
     }
     this.#outages.recordDowntime(downMs, nowMs);
   }
@@ -174,18 +179,18 @@ export class ClusterClock {
   #timeAt(nowMs: number): number {
     const downMs = nowMs - this.#lastAvailableLocalMs;
     const timeMs = this.#outages.isOutage(downMs, nowMs)
-      ? this.#setBack(this.#lastAvailableClusterMs, downMs)
-      : this.#lastAvailableClusterMs + this.#outages.chargedMs(downMs);
+      ? this.#timeAfterOutage(this.#lastAvailableClusterMs, downMs)
+      : this.#lastAvailableClusterMs + this.#outages.elapsedLeaseTimeMs(downMs);
     // Without leases there is no grace period: it would only prolong the leases that are granted
     // next.
     const { clusterTimeMs, leaseCount } = this.#store;
-    const graceMaxMs = this.#isCaughtUp && leaseCount === 0 ? 0 : GRACE_MAX_MS;
+    const graceMaxMs = this.#hasAppliedOwnTerm && leaseCount === 0 ? 0 : GRACE_MAX_MS;
     // Return at least 1, because 0 marks a command without a timestamp.
     return Math.max(timeMs, clusterTimeMs - graceMaxMs, 1);
   }
 
   /** The time after an outage that began at `timeMs`. Grace periods do not add up. */
-  #setBack(timeMs: number, downMs: number): number {
+  #timeAfterOutage(timeMs: number, downMs: number): number {
     return Math.min(timeMs, Math.max(timeMs, this.#store.clusterTimeMs) - Outages.graceMs(downMs));
   }
 }

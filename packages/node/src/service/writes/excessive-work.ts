@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ClientReply, Transaction, TxnRequest } from "@quorate/wire";
 import { BODY_VALUES_MAX, LIMITS } from "@quorate/wire";
-import { lengthOf, countEncodedValues } from "../../kv/transaction/transaction-size.ts";
+import { transactionLength, countEncodedValues } from "../../kv/transaction/transaction-size.ts";
 import type { Refusal } from "../refusal.ts";
 
 function nestedTransaction(levels: number): Transaction {
@@ -17,7 +17,7 @@ function nestedTransaction(levels: number): Transaction {
  * A transaction that the store always refuses with `tooManyOperations`, in every data format
  * version and whoever sends it.
  */
-const TOO_DEEP = nestedTransaction(LIMITS.transactionDepth.value + 1);
+const TOO_DEEP_TRANSACTION = nestedTransaction(LIMITS.transactionDepth.value + 1);
 
 export function excessiveWorkRefusal(work: number): Refusal {
   const message =
@@ -34,11 +34,11 @@ export function excessiveWorkRefusal(work: number): Refusal {
 export function checkTransactionLength(
   transaction: Transaction,
   maxTxnOps: number,
-  hasLongTransactions: boolean,
+  supportsLongTransactions: boolean,
 ): Refusal | null {
   const defaultMax = LIMITS.transactionOperations.value;
-  const max = hasLongTransactions ? maxTxnOps : defaultMax;
-  const isTooLong = lengthOf(transaction) > max;
+  const max = supportsLongTransactions ? maxTxnOps : defaultMax;
+  const isTooLong = transactionLength(transaction) > max;
   // While the default operation limit applies, also limit how many values the encoded transaction
   // contains. An older release cannot decode an entry with more, so a member that runs it would
   // skip the entry.
@@ -48,18 +48,26 @@ export function checkTransactionLength(
   const problem = isTooLong
     ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
     : "the transaction has too many nested operations";
-  const remedy = describeHowToRaiseLimit(lengthOf(transaction), maxTxnOps, hasLongTransactions);
+  const remedy = describeHowToRaiseLimit(
+    transactionLength(transaction),
+    maxTxnOps,
+    supportsLongTransactions,
+  );
   return { code: "tooManyOperations", message: `${problem}: split it; ${remedy}` };
 }
 
-function describeHowToRaiseLimit(length: number, setting: number, isEnabled: boolean): string {
-  const highest = LIMITS.longTransactionOperations.value;
-  if (length > highest) return `no setting allows more than ${highest}`;
-  const raiseHint = `or raise the setting max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
-  if (isEnabled) return raiseHint;
+function describeHowToRaiseLimit(
+  length: number,
+  maxTxnOps: number,
+  supportsLongTransactions: boolean,
+): string {
+  const highestSetting = LIMITS.longTransactionOperations.value;
+  if (length > highestSetting) return `no setting allows more than ${highestSetting}`;
+  const raiseHint = `or raise the setting max-txn-ops, up to ${highestSetting}, on every member (for a local cluster: quorate up --max-txn-ops)`;
+  if (supportsLongTransactions) return raiseHint;
   const upgradeHint =
     "max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
-  return setting > LIMITS.transactionOperations.value
+  return maxTxnOps > LIMITS.transactionOperations.value
     ? upgradeHint
     : `${raiseHint}. ${upgradeHint}`;
 }
@@ -74,7 +82,7 @@ function describeHowToRaiseLimit(length: number, setting: number, isEnabled: boo
  * reveals that the write was already applied.
  */
 export function placeholderFor(request: TxnRequest): TxnRequest {
-  return { ...request, transaction: TOO_DEEP };
+  return { ...request, transaction: TOO_DEEP_TRANSACTION };
 }
 
 /**
@@ -83,7 +91,7 @@ export function placeholderFor(request: TxnRequest): TxnRequest {
  */
 export function isPlaceholder({ session, transaction }: TxnRequest): boolean {
   const isNested = transaction.success.length === 1 && transaction.success[0]?.kind === "txn";
-  return isNested && session !== null && isDeepStrictEqual(transaction, TOO_DEEP);
+  return isNested && session !== null && isDeepStrictEqual(transaction, TOO_DEEP_TRANSACTION);
 }
 
 /**

@@ -5,30 +5,30 @@ import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { LOG_RESERVE_BYTES } from "../../driver/snapshot-taker.ts";
 
 /** A write's size in the log, without its keys and values. */
-const OVERHEAD_BYTES = 64;
+const WRITE_OVERHEAD_BYTES = 64;
 /**
  * Once the log's regular growth allowance is used up, writes draw on a reserve. A connection may
  * take only this fraction of the remaining reserve, so the reserve never runs out.
  */
 const RESERVE_SHARE = 1 / 128;
 
-interface GrowthAccount {
+interface AllowanceUsage {
   readonly snapshotIndex: number;
   /** Includes the writes that are not applied yet. */
   admittedBytes: number;
   reserveUsedBytes: number;
-  readonly reserveByAddress: Map<string, number>;
+  readonly reserveUsedByAddress: Map<string, number>;
 }
 
 /**
  * Limits how much a leader's log may grow while a snapshot is being written. The regular allowance
- * (`releasedBytes`) grows as the snapshot progresses. Once it is used up, each connection may still
- * take a small share of a reserve. Connections that write little can thus continue while the
+ * (`allowedSoFarBytes`) grows as the snapshot progresses. Once it is used up, each connection may
+ * still take a small share of a reserve. Connections that write little can thus continue while the
  * snapshot makes no progress, as during its final sync.
  */
 export class LogAllowance {
   readonly #driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">;
-  #account: GrowthAccount | null = null;
+  #usage: AllowanceUsage | null = null;
 
   constructor(driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">) {
     this.#driver = driver;
@@ -38,26 +38,26 @@ export class LogAllowance {
   tryAdmit(address: string, sizeBytes: number): boolean {
     const growth = this.#driver.logGrowth;
     if (growth === null || this.#driver.live.role !== "leader") return true;
-    const { snapshotIndex, appliedBytes, releasedBytes } = growth;
-    if (this.#account?.snapshotIndex !== snapshotIndex) {
-      const reserveByAddress = new Map<string, number>();
-      this.#account = { snapshotIndex, admittedBytes: 0, reserveUsedBytes: 0, reserveByAddress };
+    const { snapshotIndex, appliedBytes, allowedSoFarBytes } = growth;
+    if (this.#usage?.snapshotIndex !== snapshotIndex) {
+      const reserveUsedByAddress = new Map<string, number>();
+      this.#usage = { snapshotIndex, admittedBytes: 0, reserveUsedBytes: 0, reserveUsedByAddress };
     }
-    const account = this.#account;
-    const bytes = sizeBytes + OVERHEAD_BYTES;
-    const usedBytes = Math.max(account.admittedBytes, appliedBytes);
-    if (usedBytes - account.reserveUsedBytes >= releasedBytes) {
-      const connectionReserveBytes = (account.reserveByAddress.get(address) ?? 0) + bytes;
+    const usage = this.#usage;
+    const bytes = sizeBytes + WRITE_OVERHEAD_BYTES;
+    const usedBytes = Math.max(usage.admittedBytes, appliedBytes);
+    if (usedBytes - usage.reserveUsedBytes >= allowedSoFarBytes) {
+      const connectionReserveBytes = (usage.reserveUsedByAddress.get(address) ?? 0) + bytes;
       if (
         connectionReserveBytes >
-        (releasedBytes + LOG_RESERVE_BYTES - usedBytes) * RESERVE_SHARE
+        (allowedSoFarBytes + LOG_RESERVE_BYTES - usedBytes) * RESERVE_SHARE
       ) {
         return false;
       }
-      account.reserveByAddress.set(address, connectionReserveBytes);
-      account.reserveUsedBytes += bytes;
+      usage.reserveUsedByAddress.set(address, connectionReserveBytes);
+      usage.reserveUsedBytes += bytes;
     }
-    account.admittedBytes = usedBytes + bytes;
+    usage.admittedBytes = usedBytes + bytes;
     return true;
   }
 }

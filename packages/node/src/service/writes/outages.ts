@@ -14,7 +14,7 @@ const SHORT_OUTAGE_MAX_MS = 5000;
  * The rate limit on short outages. Up to this many in a row get a grace period. After that, only
  * one per `SHORT_OUTAGE_INTERVAL_MS` does.
  */
-const SHORT_OUTAGES_MAX = 3;
+const SHORT_OUTAGE_BURST_LIMIT = 3;
 const SHORT_OUTAGE_INTERVAL_MS = 60_000;
 
 /**
@@ -28,14 +28,14 @@ export class Outages {
    * again.
    */
   #bucketFullAtMs = -Infinity;
-  readonly #minMs: number;
+  readonly #outageThresholdMs: number;
 
   /**
    * `messageDelayMs` is the delay that the setting `slow` adds to each message. A commit then takes
    * two such delays, which must not count as an outage.
    */
   constructor(messageDelayMs: number) {
-    this.#minMs = OUTAGE_MIN_MS + 2 * messageDelayMs;
+    this.#outageThresholdMs = OUTAGE_MIN_MS + 2 * messageDelayMs;
   }
 
   /**
@@ -51,8 +51,8 @@ export class Outages {
    * Some must elapse, so that abandoned leases still expire. It is capped, so that a lease does not
    * expire just because its renewal could not commit.
    */
-  chargedMs(downMs: number): number {
-    return Math.min(downMs, this.#minMs);
+  elapsedLeaseTimeMs(downMs: number): number {
+    return Math.min(downMs, this.#outageThresholdMs);
   }
 
   /**
@@ -60,7 +60,7 @@ export class Outages {
    * granted.
    */
   onRestart(nowMs: number): void {
-    this.#bucketFullAtMs = nowMs + SHORT_OUTAGES_MAX * SHORT_OUTAGE_INTERVAL_MS;
+    this.#bucketFullAtMs = nowMs + SHORT_OUTAGE_BURST_LIMIT * SHORT_OUTAGE_INTERVAL_MS;
   }
 
   /**
@@ -68,10 +68,10 @@ export class Outages {
    * outage.
    */
   isOutage(downMs: number, nowMs: number): boolean {
-    if (downMs <= this.#minMs) return false;
-    const hasAllowance =
-      this.#bucketFullAtMs - nowMs <= (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
-    return hasAllowance || downMs > SHORT_OUTAGE_MAX_MS;
+    if (downMs <= this.#outageThresholdMs) return false;
+    const hasToken =
+      this.#bucketFullAtMs - nowMs <= (SHORT_OUTAGE_BURST_LIMIT - 1) * SHORT_OUTAGE_INTERVAL_MS;
+    return hasToken || downMs > SHORT_OUTAGE_MAX_MS;
   }
 
   /** Call once on every node when a period without commits has ended, whatever its length. */

@@ -67,7 +67,7 @@ export class Proposer {
           session,
           principal,
           proposedAtMs: this.#wallMs(),
-          allowsGuardedWrites: hasFeature(this.#store, "guardedWrites"),
+          allowsCompactCasEncoding: hasFeature(this.#store, "guardedWrites"),
         })
       : encode(command, { clusterTimeMs, session, principal });
     if (data.length > ENTRY_DATA_MAX_BYTES) {

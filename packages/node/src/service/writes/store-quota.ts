@@ -1,10 +1,10 @@
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { tooManyLeases } from "../../kv/state/lease-table.ts";
+import { tooManyLeasesMessage } from "../../kv/state/lease-table.ts";
 import type { StoreLimits } from "../../kv/state/store-limits.ts";
 import {
   leaseAndReplyLimits,
-  GUARANTEED_REPLIES,
-  chargedBytes,
+  GUARANTEED_REPLIES_PER_SESSION,
+  bytesAgainstQuota,
   overQuotaAllowanceBytes,
 } from "../../kv/state/store-limits.ts";
 import type { BackupRequests } from "../backup/backup-requests.ts";
@@ -19,7 +19,7 @@ import { growsStore } from "../request-traits.ts";
 export class StoreQuota {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
-  readonly #backups: BackupRequests | undefined;
+  readonly #backupRequests: BackupRequests | undefined;
   readonly #countLimits: ReturnType<typeof leaseAndReplyLimits>;
 
   /**
@@ -27,7 +27,7 @@ export class StoreQuota {
    * Those bytes count against the node's memory budget, so this quota leaves them out.
    */
   constructor(store: KvStateMachine, limits: StoreLimits, backups?: BackupRequests) {
-    this.#backups = backups;
+    this.#backupRequests = backups;
     this.#store = store;
     this.#limits = limits;
     this.#countLimits = leaseAndReplyLimits(limits);
@@ -39,31 +39,33 @@ export class StoreQuota {
   }
 
   #checkLeases(request: WriteRequest): Refusal | null {
-    const { leases } = this.#countLimits;
-    if (request.type !== "LeaseGrant" || this.#store.leaseCount < leases) return null;
+    const { leases: maxLeases } = this.#countLimits;
+    if (request.type !== "LeaseGrant" || this.#store.leaseCount < maxLeases) return null;
     if (request.session !== null && this.#store.hasReplyTo(request.session)) return null;
     const message =
-      `${tooManyLeases(leases)} for its quota: revoke leases, ` +
+      `${tooManyLeasesMessage(maxLeases)} for its quota: revoke leases, ` +
       "or raise the nodes' memory limit or their setting store-max-bytes";
     return { code: "overloaded", reason: "tooManyLeases", message };
   }
 
   /**
    * Limits the replies that sessions store until their clients acknowledge them. Each session may
-   * always store `GUARANTEED_REPLIES`. Any beyond that are "extra" replies, which share one limit.
-   * A session's replies are counted from the serial numbers in the request, because the stored
-   * session does not show the writes in flight. A client is never stuck: its oldest write is always
-   * allowed, and each reply that it acknowledges makes room for another write.
+   * always store `GUARANTEED_REPLIES_PER_SESSION`. Any beyond that are "extra" replies, which share
+   * one limit. A session's replies are counted from the serial numbers in the request, because the
+   * stored session does not show the writes in flight. A client is never stuck: its oldest write is
+   * always allowed, and each reply that it acknowledges makes room for another write.
    */
   #checkReplies(request: WriteRequest): Refusal | null {
-    const { extraReplies } = this.#countLimits;
-    if (this.#store.extraReplies < extraReplies) return null;
+    const { extraReplies: maxExtraReplies } = this.#countLimits;
+    if (this.#store.extraReplies < maxExtraReplies) return null;
     const session = "session" in request ? (request.session ?? null) : null;
-    if (session === null || session.serial - session.ackedBelow < GUARANTEED_REPLIES) return null;
+    if (session === null || session.serial - session.ackedBelow < GUARANTEED_REPLIES_PER_SESSION) {
+      return null;
+    }
     if (this.#store.hasReplyTo(session)) return null;
     const message =
-      `sessions hold the ${extraReplies} unacknowledged replies that the store's quota allows, so each ` +
-      `may have only ${GUARANTEED_REPLIES} writes in flight: retry, close idle clients, ` +
+      `sessions hold the ${maxExtraReplies} unacknowledged replies that the store's quota allows, so each ` +
+      `may have only ${GUARANTEED_REPLIES_PER_SESSION} writes in flight: retry, close idle clients, ` +
       "or raise the nodes' memory limit or their setting store-max-bytes";
     return { code: "overloaded", message };
   }
@@ -71,8 +73,8 @@ export class StoreQuota {
   /** Deletes and compaction are always allowed. */
   #checkBytes(request: WriteRequest): Refusal | null {
     const { maxBytes, keyMinBytes } = this.#limits;
-    if (chargedBytes(this.#store, this.#limits) < maxBytes) {
-      return this.#checkHistoryBacklog(request);
+    if (bytesAgainstQuota(this.#store, this.#limits) < maxBytes) {
+      return this.#checkUnfreedVersions(request);
     }
     if (!growsStore(request)) return null;
     const isFullByKeyCount = this.#store.payloadBytes < maxBytes;
@@ -90,10 +92,12 @@ export class StoreQuota {
    * waiting to be freed. Freeing them will make room, so the code is `overloaded`, which clients
    * retry.
    */
-  #checkHistoryBacklog(request: WriteRequest): Refusal | null {
+  #checkUnfreedVersions(request: WriteRequest): Refusal | null {
     const ceilingBytes = this.#limits.maxBytes + overQuotaAllowanceBytes(this.#limits);
-    const overBytes = this.#store.usedBytes - ceilingBytes;
-    if (overBytes < 0 || overBytes < (this.#backups?.retainedBytes ?? 0)) return null;
+    const bytesOverCeiling = this.#store.usedBytes - ceilingBytes;
+    if (bytesOverCeiling < 0 || bytesOverCeiling < (this.#backupRequests?.retainedBytes ?? 0)) {
+      return null;
+    }
     if (!this.#store.isSweepBehind || !growsStore(request)) return null;
     const message =
       "the store is still freeing old values to make room: retry, or write more slowly";

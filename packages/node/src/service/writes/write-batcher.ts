@@ -38,11 +38,11 @@ const STEP_OVERHEAD_BYTES = 256;
 
 /** Whether a transaction may be added to a batch: it is small, and scans no range. */
 export function fitsBatch(transaction: Transaction): boolean {
-  return CHANGE_OVERHEAD_BYTES + weightOf(transaction) < BATCH_MAX_BYTES;
+  return CHANGE_OVERHEAD_BYTES + chargedBytesOfTransaction(transaction) < BATCH_MAX_BYTES;
 }
 
 /** The bytes that a transaction counts towards the batch size limit. Infinity if it scans a range. */
-function weightOf({ compare, success, failure }: Transaction): number {
+function chargedBytesOfTransaction({ compare, success, failure }: Transaction): number {
   let sum = 0;
   for (const comparison of compare) {
     if (!isOneKey(comparison)) return Infinity;
@@ -51,19 +51,19 @@ function weightOf({ compare, success, failure }: Transaction): number {
       comparison.key.length +
       (comparison.target === "value" ? comparison.operand.length : 0);
   }
-  for (const operation of success) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);
-  for (const operation of failure) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);
+  for (const operation of success) sum += STEP_OVERHEAD_BYTES + chargedBytesOfOperation(operation);
+  for (const operation of failure) sum += STEP_OVERHEAD_BYTES + chargedBytesOfOperation(operation);
   return sum;
 }
 
-function weightOfOperation(operation: Operation): number {
-  if (operation.kind === "txn") return weightOf(operation);
+function chargedBytesOfOperation(operation: Operation): number {
+  if (operation.kind === "txn") return chargedBytesOfTransaction(operation);
   if (operation.kind === "put") return operation.key.length + operation.value.length;
   return isOneKey(operation) ? operation.key.length : Infinity;
 }
 
-function weightOfChange(change: ListedChange): number {
-  if (change.kind === "txn") return weightOf(change.transaction);
+function chargedBytesOfChange(change: ListedChange): number {
+  if (change.kind === "txn") return chargedBytesOfTransaction(change.transaction);
   return change.key.length + (change.kind === "put" ? change.value.length : 0);
 }
 
@@ -78,7 +78,7 @@ export class WriteBatcher<Waiter> {
   #changes: ListedChange[] = [];
   #waiters: Waiter[] = [];
   #sizeBytes = 0;
-  readonly #propose = (): void => this.propose();
+  readonly #boundPropose = (): void => this.propose();
 
   constructor(
     driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">,
@@ -99,21 +99,21 @@ export class WriteBatcher<Waiter> {
    * later, so the caller must not modify them. A transaction must pass {@link fitsBatch}.
    */
   add(change: ListedChange, waiter: Waiter): void {
-    const sizeBytes = CHANGE_OVERHEAD_BYTES + weightOfChange(change);
+    const sizeBytes = CHANGE_OVERHEAD_BYTES + chargedBytesOfChange(change);
     if (this.#sizeBytes + sizeBytes > BATCH_MAX_BYTES) this.propose();
     this.#changes.push(change);
     this.#waiters.push(waiter);
     this.#sizeBytes += sizeBytes;
     if (this.#sizeBytes >= BATCH_MAX_BYTES) this.propose();
-    else if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#propose);
+    else if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#boundPropose);
   }
 
   /** Proposes the current batch now, so that it precedes every later proposal in the log. */
   propose(): void {
     const changes = this.#changes;
     const waiters = this.#waiters;
-    const [first] = changes;
-    if (first === undefined) return;
+    const [firstChange] = changes;
+    if (firstChange === undefined) return;
     this.#changes = [];
     this.#waiters = [];
     this.#sizeBytes = 0;
@@ -123,8 +123,9 @@ export class WriteBatcher<Waiter> {
       return;
     }
     const done = (outcome: ProposalOutcome<KvResult>): void => this.#settleAll(waiters, outcome);
-    if (changes.length === 1) this.#proposer.propose(first, first.session, done, first.principal);
-    else this.#proposer.propose(changeListOf(changes), null, done);
+    if (changes.length === 1) {
+      this.#proposer.propose(firstChange, firstChange.session, done, firstChange.principal);
+    } else this.#proposer.propose(changeListOf(changes), null, done);
   }
 
   #settleAll(waiters: readonly Waiter[], outcome: ProposalOutcome<KvResult>): void {
@@ -134,8 +135,8 @@ export class WriteBatcher<Waiter> {
     }
     const { kind, index, term } = outcome;
     const { results } = outcome.result;
-    waiters.forEach((waiter, at) => {
-      const result = results[at];
+    waiters.forEach((waiter, position) => {
+      const result = results[position];
       assert(result !== undefined, "a change has no result");
       this.#handlers.settle(waiter, { kind, index, term, result });
     });

@@ -25,9 +25,9 @@ import type {
   StoreChange,
 } from "../../kv/commands/kv-command.ts";
 import {
-  isKeySize,
-  isSessionOperation,
-  isValueSize,
+  isValidKeySize,
+  isValidSessionOperation,
+  isValidValueSize,
   SESSION_TTL_DEFAULT_MS,
 } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
@@ -63,16 +63,16 @@ export type WriteRequest =
   | KeepSessionRequest
   | CloseSessionRequest;
 
-type Applied = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
-type Reply = (reply: ClientReply) => void;
+type AppliedOutcome = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
+type ReplyCallback = (reply: ClientReply) => void;
 
 /**
  * The data needed to reply to a write. It excludes the request, which references the buffer of its
  * network frame. A buffer that is kept until the reply lives so long that only a full garbage
  * collection frees it.
  */
-interface Waiter {
-  readonly reply: Reply;
+interface PendingWrite {
+  readonly reply: ReplyCallback;
   readonly requestId: RequestId;
   readonly leaseId: LeaseId;
   /**
@@ -85,14 +85,14 @@ interface Waiter {
 /** Serves requests that go through the log: store changes and session changes (Diss. §6.3). */
 export class WriteRequests {
   readonly #node: ServiceDependencies;
-  readonly #batcher: WriteBatcher<Waiter>;
+  readonly #batcher: WriteBatcher<PendingWrite>;
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
     this.#batcher = new WriteBatcher(node.driver, node.proposer, {
-      checkDisk: () => node.disk.refuseWrites(),
+      checkDisk: () => node.disk.writeRefusal(),
       refuse: ({ reply, requestId }, refusal) => reply(errorReply(node, requestId, refusal)),
-      settle: (waiter, outcome) => this.#settle(waiter, outcome),
+      settle: (pendingWrite, outcome) => this.#replyWithOutcome(pendingWrite, outcome),
     });
   }
 
@@ -102,11 +102,11 @@ export class WriteRequests {
    */
   write(
     request: WriteRequest,
-    reply: Reply,
+    reply: ReplyCallback,
     allowsBatching = false,
     principal: Principal | null = null,
   ): void {
-    if (request.type === "Txn" && this.#refuseIfTooLong(request, reply, principal)) return;
+    if (request.type === "Txn" && this.#refuseIfTooManyOps(request, reply, principal)) return;
     const refusal = validateWrite(request) ?? this.#checkSupported(request);
     if (refusal !== null) reply(errorReply(this.#node, request.requestId, refusal));
     else if (allowsBatching && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
@@ -117,7 +117,7 @@ export class WriteRequests {
    * Returns a refusal if this node is the leader and the transaction exceeds its `max-txn-ops`.
    * Otherwise returns null.
    */
-  lengthRefusal(request: TxnRequest): Refusal | null {
+  tooManyOpsRefusal(request: TxnRequest): Refusal | null {
     const { store, driver, config } = this.#node;
     const { maxTxnOps = LIMITS.transactionOperations.value } = config.storeLimits;
     if (driver.live.role !== "leader" || isPlaceholder(request)) return null;
@@ -138,8 +138,12 @@ export class WriteRequests {
    * retries must get the same answer, even from a leader with another limit. So the leader proposes
    * a placeholder transaction that always fails, and the session records that failure.
    */
-  #refuseIfTooLong(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
-    const refusal = this.lengthRefusal(request);
+  #refuseIfTooManyOps(
+    request: TxnRequest,
+    reply: ReplyCallback,
+    principal: Principal | null,
+  ): boolean {
+    const refusal = this.tooManyOpsRefusal(request);
     if (refusal === null) return false;
     const { requestId, session } = request;
     const placeholderReply = this.#wrapPlaceholderReply(requestId, refusal, reply);
@@ -152,14 +156,18 @@ export class WriteRequests {
    * Wraps `reply` so that the placeholder's failure is reported as `refusal`. This is a separate
    * method so that the closure does not retain the request.
    */
-  #wrapPlaceholderReply(requestId: RequestId, refusal: Refusal, reply: Reply): Reply {
+  #wrapPlaceholderReply(
+    requestId: RequestId,
+    refusal: Refusal,
+    reply: ReplyCallback,
+  ): ReplyCallback {
     return (outcome) => {
       const translated = placeholderRefusal(outcome, refusal);
       reply(translated === null ? outcome : errorReply(this.#node, requestId, translated));
     };
   }
 
-  #addToBatch(request: BatchableRequest, reply: Reply, principal: Principal | null): void {
+  #addToBatch(request: BatchableRequest, reply: ReplyCallback, principal: Principal | null): void {
     const { requestId } = request;
     const proposedAtMs = this.#batcher.isEmpty ? this.#node.clock.nowMs() : null;
     this.#batcher.add(toChange(request, principal), {
@@ -170,25 +178,25 @@ export class WriteRequests {
     });
   }
 
-  #proposeAlone(request: WriteRequest, reply: Reply, principal: Principal | null): void {
+  #proposeAlone(request: WriteRequest, reply: ReplyCallback, principal: Principal | null): void {
     const { proposer, clock } = this.#node;
     const { requestId } = request;
     const leaseId = "leaseId" in request ? request.leaseId : "";
-    const waiter = { reply, requestId, leaseId, proposedAtMs: clock.nowMs() };
+    const pendingWrite = { reply, requestId, leaseId, proposedAtMs: clock.nowMs() };
     // Propose the pending batch first, to keep each connection's requests in order.
     this.flush();
     const refusal = proposer.propose(
       this.#toCommand(request),
       sessionOf(request),
-      (outcome) => this.#settle(waiter, outcome),
+      (outcome) => this.#replyWithOutcome(pendingWrite, outcome),
       principal,
     );
     if (refusal !== null) reply(errorReply(this.#node, requestId, refusal));
   }
 
-  #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {
+  #replyWithOutcome(pendingWrite: PendingWrite, outcome: ProposalOutcome<KvResult>): void {
     const { clock, telemetry, store } = this.#node;
-    const { reply, requestId, leaseId, proposedAtMs } = waiter;
+    const { reply, requestId, leaseId, proposedAtMs } = pendingWrite;
     if (outcome.kind !== "applied") {
       const { code, leaderId, kind } = outcome;
       reply(errorReply(this.#node, requestId, { code, leaderId, outcome: kind }));
@@ -239,7 +247,7 @@ export class WriteRequests {
       // upgrade.
       const message =
         "the cluster is still enabling the features that its members support; retry shortly";
-      return hasFeature({ level: this.#node.hold.expectedLevel }, "randomSessionIds")
+      return hasFeature({ level: this.#node.upgradeHold.expectedLevel }, "randomSessionIds")
         ? { code: "notReady", message }
         : null;
     }
@@ -294,7 +302,7 @@ export function commandOfChange(request: ChangeRequest): KeyChange | StoreChange
 
 /** Runs the checks that do not depend on the store's contents. Returns null if the request passes. */
 export function validateWrite(request: WriteRequest): Refusal | null {
-  if (request.type === "Put" && !isValueSize(request.value.length)) {
+  if (request.type === "Put" && !isValidValueSize(request.value.length)) {
     const { length } = request.value;
     const message = `a value has at most ${VALUE_MAX_BYTES} bytes, not ${length}`;
     return { code: "tooLarge", message };
@@ -307,9 +315,9 @@ export function validateWrite(request: WriteRequest): Refusal | null {
     if (refusal !== null) return refusal;
   }
   const hasKey = request.type === "Put" || request.type === "Delete";
-  if (hasKey && !isKeySize(request.key.length)) return keySizeRefusal(request.key);
+  if (hasKey && !isValidKeySize(request.key.length)) return keySizeRefusal(request.key);
   const session = sessionOf(request);
-  if (session === null || isSessionOperation(session)) return null;
+  if (session === null || isValidSessionOperation(session)) return null;
   return {
     code: "invalid",
     message:
@@ -340,13 +348,13 @@ function sessionOf(request: WriteRequest): SessionOperation | null {
  * The outcome is `unknown`, because `notApplied` would invite a retry, which would apply the
  * command twice.
  */
-const MALFORMED_REPLY: Refusal = {
+const MALFORMED_REPLY_REFUSAL: Refusal = {
   code: "invalid",
   outcome: "unknown",
   message: "the command was applied, but the application's apply() did not return a Uint8Array",
 };
 
-const FORGOTTEN_REPLY: Refusal = {
+const FORGOTTEN_REPLY_REFUSAL: Refusal = {
   code: "invalid",
   outcome: "unknown",
   message:
@@ -376,7 +384,7 @@ function conditionRefusal(currentRevision: number): Refusal {
 function replyFor(
   requestId: RequestId,
   leaseId: LeaseId,
-  applied: Applied,
+  applied: AppliedOutcome,
   store: ServiceDependencies["store"],
 ): ClientReply | Refusal {
   const { result } = applied;
@@ -410,13 +418,13 @@ function replyFor(
     case "txnAnswer":
       return { type: "TxnReply", requestId, ...result.at, revision, answer: result.answer };
     case "applicationAnswer": {
-      if (result.isMalformed === true) return MALFORMED_REPLY;
+      if (result.isMalformed === true) return MALFORMED_REPLY_REFUSAL;
       const { index, term } = result.original ?? applied;
       const { answer } = result;
       return { type: "ApplyReply", requestId, index, term, answer, ...coversCommandsField(store) };
     }
     case "commandApplied":
-      return FORGOTTEN_REPLY;
+      return FORGOTTEN_REPLY_REFUSAL;
     case "compacted":
       return { type: "CompactReply", requestId, revision };
     case "leaseGranted":

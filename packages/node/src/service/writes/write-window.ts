@@ -12,19 +12,19 @@ import type { WriteRequest } from "./write-requests.ts";
  * this size count against it. Smaller writes are exempt, because one connection cannot have enough
  * of them in flight to saturate a slow link for long.
  */
-const LARGE_BYTES: number = 16 * 1024;
+const LARGE_WRITE_MIN_BYTES: number = 16 * 1024;
 const WINDOW_MIN_BYTES: number = 256 * 1024;
 const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
 /**
  * The window grows while large writes commit faster than this, and shrinks when they take twice as
  * long.
  */
-const TARGET_MS = 500;
+const TARGET_COMMIT_LATENCY_MS = 500;
 /**
  * While a snapshot is being written, the log may grow only in step with the snapshot's progress.
  * Writes that this limit holds back are tried again at this interval.
  */
-const POLL_MS = 5;
+const SNAPSHOT_PROGRESS_POLL_MS = 5;
 /**
  * How long a write may wait for a snapshot's progress before it is refused. Longer waits would
  * outlast clients' timeouts, and abandoned writes would clog their connections.
@@ -88,7 +88,7 @@ export class WriteWindow {
    */
   tryAdmit(request: WriteRequest, { address }: Caller): boolean {
     const sizeBytes = loggedBytes(request);
-    if (sizeBytes >= LARGE_BYTES || this.#queues.has(address)) return false;
+    if (sizeBytes >= LARGE_WRITE_MIN_BYTES || this.#queues.has(address)) return false;
     return this.#logGrowthAllowance.tryAdmit(address, sizeBytes);
   }
 
@@ -98,9 +98,9 @@ export class WriteWindow {
    */
   add(write: Write, { address }: Caller): void {
     const sizeBytes = loggedBytes(write.request);
-    const isNext = this.#queues.size === 0 && this.#fits(sizeBytes);
-    if (isNext && this.#logGrowthAllowance.tryAdmit(address, sizeBytes)) {
-      this.#start(write, sizeBytes);
+    const canSkipQueue = this.#queues.size === 0 && this.#fitsInWindow(sizeBytes);
+    if (canSkipQueue && this.#logGrowthAllowance.tryAdmit(address, sizeBytes)) {
+      this.#proposeAndTrack(write, sizeBytes);
       return;
     }
     const sinceMs = this.#node.clock.nowMs();
@@ -129,13 +129,16 @@ export class WriteWindow {
     }
   }
 
-  #fits(sizeBytes: number): boolean {
-    if (sizeBytes < LARGE_BYTES || this.#inFlightBytes === 0) return true;
+  #fitsInWindow(sizeBytes: number): boolean {
+    if (sizeBytes < LARGE_WRITE_MIN_BYTES || this.#inFlightBytes === 0) return true;
     return this.#inFlightBytes + sizeBytes <= this.#windowBytes;
   }
 
-  #start({ request, reply, propose }: Write, sizeBytes: number): void {
-    propose(request, sizeBytes < LARGE_BYTES ? reply : this.#trackInFlight(sizeBytes, reply));
+  #proposeAndTrack({ request, reply, propose }: Write, sizeBytes: number): void {
+    propose(
+      request,
+      sizeBytes < LARGE_WRITE_MIN_BYTES ? reply : this.#trackInFlight(sizeBytes, reply),
+    );
   }
 
   /**
@@ -156,9 +159,9 @@ export class WriteWindow {
   }
 
   #resizeWindow(sizeBytes: number, tookMs: number): void {
-    if (tookMs > 2 * TARGET_MS) {
+    if (tookMs > 2 * TARGET_COMMIT_LATENCY_MS) {
       this.#windowBytes = Math.max(WINDOW_MIN_BYTES, this.#windowBytes / 2);
-    } else if (tookMs < TARGET_MS && this.#isWindowFull) {
+    } else if (tookMs < TARGET_COMMIT_LATENCY_MS && this.#isWindowFull) {
       // Grow only a full window: otherwise fast commits do not show that the link can carry more.
       this.#windowBytes = Math.min(WINDOW_MAX_BYTES, this.#windowBytes + sizeBytes);
     }
@@ -182,25 +185,25 @@ export class WriteWindow {
       if (next === undefined) continue;
       // Once one large write does not fit, hold back all later large writes in this pass. Otherwise
       // they could keep the window full, and starve the largest write.
-      this.#isWindowFull ||= !this.#fits(next.sizeBytes);
-      if (this.#isWindowFull && next.sizeBytes >= LARGE_BYTES) continue;
+      this.#isWindowFull ||= !this.#fitsInWindow(next.sizeBytes);
+      if (this.#isWindowFull && next.sizeBytes >= LARGE_WRITE_MIN_BYTES) continue;
       if (!this.#logGrowthAllowance.tryAdmit(address, next.sizeBytes)) {
         const isOverdue = this.#node.clock.nowMs() - next.sinceMs >= SNAPSHOT_WAIT_MAX_MS;
         if (isOverdue) this.#refuse(address, [...queue], WRITES_OUTPACE_DISK);
-        else this.#poll();
+        else this.#scheduleDrainRetry();
         continue;
       }
       queue.delete(next);
       this.#queues.delete(address);
       if (queue.size > 0) this.#queues.set(address, queue);
-      this.#start(next, next.sizeBytes);
+      this.#proposeAndTrack(next, next.sizeBytes);
     }
   }
 
-  #poll(): void {
+  #scheduleDrainRetry(): void {
     if (this.#isPolling) return;
     this.#isPolling = true;
-    this.#node.clock.after(POLL_MS, () => {
+    this.#node.clock.after(SNAPSHOT_PROGRESS_POLL_MS, () => {
       this.#isPolling = false;
       this.#drain();
     });

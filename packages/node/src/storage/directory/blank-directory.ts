@@ -13,7 +13,7 @@ import { damaged, fromSystemError, isLocked, StorageError } from "../failures/st
 import { bootstrapDirectory, requireEmpty } from "./bootstrap-directory.ts";
 import { isBootstrapped, requireNoOrphanedFiles } from "./check-directory.ts";
 import { DirectoryGuard } from "../failures/directory-guard.ts";
-import { DirectoryLock, lockedError } from "./directory-lock.ts";
+import { DirectoryLock, explainLockedDirectory } from "./directory-lock.ts";
 import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-restore.ts";
 
 export const WAITING_FILE = "waiting.db";
@@ -26,7 +26,13 @@ const LEARNER_FILE = "learner";
  * Files that a node creates while it waits to become a member. A directory that contains only these
  * still counts as empty.
  */
-const OWN_FILES = [...WAITING_FILES, LEARNER_FILE, RESTORE_FOLDER, "lock", "starting.json"];
+const FILES_ALLOWED_WHILE_BLANK = [
+  ...WAITING_FILES,
+  LEARNER_FILE,
+  RESTORE_FOLDER,
+  "lock",
+  "starting.json",
+];
 
 const SCHEMA = `CREATE TABLE IF NOT EXISTS waiting (
   id       INTEGER PRIMARY KEY CHECK (id = 1),
@@ -47,7 +53,8 @@ export interface BlankDirectoryOptions {
   readonly isSealed?: boolean;
 }
 
-export type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
+export type StoredWaitingRecord = WaitingRecord &
+  Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
 
 /**
  * The directory of a node that has no data yet, and waits to become a member. The node keeps its
@@ -104,7 +111,7 @@ export class BlankDirectory implements WaitingDirectory {
     } catch (error) {
       const cause = findSystemCause(directory, error);
       database?.close();
-      if (isLocked(error)) throw await lockedError(directory);
+      if (isLocked(error)) throw await explainLockedDirectory(directory);
       if (error instanceof StorageError && error.code === "alreadyBootstrapped") return null;
       throw fromSystemError(directory, "opening it", cause);
     }
@@ -121,7 +128,7 @@ export class BlankDirectory implements WaitingDirectory {
 
   save(record: WaitingRecord): void {
     const { directory, clusterId, nodeId } = this.#options;
-    const text = JSON.stringify({ ...record, clusterId, nodeId } satisfies StoredRecord);
+    const text = JSON.stringify({ ...record, clusterId, nodeId } satisfies StoredWaitingRecord);
     this.#guard.check();
     try {
       this.#database.prepare("REPLACE INTO waiting VALUES (1, ?, ?)").run(text, rowChecksum(text));
@@ -136,13 +143,13 @@ export class BlankDirectory implements WaitingDirectory {
 
   create(plan: DirectoryPlan): void {
     const { directory } = this.#options;
-    const marker = join(directory, LEARNER_FILE);
+    const learnerMarkerPath = join(directory, LEARNER_FILE);
     const { restored } = plan;
     this.#guard.check();
     try {
       if (restored === undefined) this.stage.discard();
-      if (plan.staysLearner) fs.writeFileSync(marker, "");
-      else fs.rmSync(marker, { force: true });
+      if (plan.staysLearner) fs.writeFileSync(learnerMarkerPath, "");
+      else fs.rmSync(learnerMarkerPath, { force: true });
       syncFolder(directory);
     } catch (error) {
       throw fromSystemError(directory, "preparing it", error);
@@ -193,7 +200,10 @@ export function staysLearner(directory: string): boolean {
 }
 
 /** @throws StorageError `damaged`. */
-export function readStoredRecord(database: Database, directory: string): StoredRecord | null {
+export function readStoredRecord(
+  database: Database,
+  directory: string,
+): StoredWaitingRecord | null {
   const row = database
     .prepare<[], { record: string; checksum: number }>("SELECT record, checksum FROM waiting")
     .get();
@@ -201,11 +211,11 @@ export function readStoredRecord(database: Database, directory: string): StoredR
   if (row.checksum !== rowChecksum(row.record)) {
     throw damaged(join(directory, WAITING_FILE), "its checksum does not match");
   }
-  return JSON.parse(row.record) as StoredRecord;
+  return JSON.parse(row.record) as StoredWaitingRecord;
 }
 
 function toleratedFiles({ directory, isSealed }: BlankDirectoryOptions): readonly string[] {
-  return isSealed === true ? fs.readdirSync(directory) : OWN_FILES;
+  return isSealed === true ? fs.readdirSync(directory) : FILES_ALLOWED_WHILE_BLANK;
 }
 
 function readRecord(database: Database, options: BlankDirectoryOptions): WaitingRecord | null {

@@ -13,7 +13,7 @@ import { errorCode, fromSystemError, StorageError } from "../failures/storage-er
 import type { DirectoryIdentity, PeerIdentity } from "../contracts/thread-messages.ts";
 import { findSystemCause } from "../log/write-probe.ts";
 
-const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
+const UNFINISHED_DATABASE_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
 /**
  * Names that do not make a directory count as non-empty. File systems create `lost+found` in a new
@@ -25,7 +25,7 @@ const IGNORED_NAMES: readonly string[] = ["lost+found"];
  * The name of the folder that bin/compile-cache.js creates in the user's cache directory, before a
  * node starts.
  */
-const COMPILE_CACHE = "quorate-compiled";
+const COMPILE_CACHE_FOLDER = "quorate-compiled";
 
 export interface BootstrapOptions {
   /** Must be empty or not exist. Missing parent directories are created. */
@@ -69,7 +69,10 @@ export interface BootstrapOptions {
 export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity {
   assertOptions(options);
   const directory = resolve(options.directory);
-  const temporaryPath = join(directory, `${UNFINISHED_PREFIX}${randomBytes(8).toString("hex")}`);
+  const temporaryPath = join(
+    directory,
+    `${UNFINISHED_DATABASE_PREFIX}${randomBytes(8).toString("hex")}`,
+  );
   const identity: DirectoryIdentity = {
     clusterId: options.clusterId,
     nodeId: options.nodeId,
@@ -98,7 +101,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
       voteFloor: null,
     };
     writeNewDatabase(temporaryPath, contents, () => undefined);
-    publish(temporaryPath, directory);
+    linkDatabaseIntoPlace(temporaryPath, directory);
     return identity;
   } catch (error) {
     throw fromSystemError(directory, "bootstrapping it", findSystemCause(directory, error));
@@ -124,7 +127,9 @@ function removeQuietly(path: string): void {
 export function removeUnfinishedBootstraps(directory: string): void {
   try {
     for (const name of fs.readdirSync(directory)) {
-      if (name.startsWith(UNFINISHED_PREFIX)) fs.rmSync(join(directory, name), { force: true });
+      if (name.startsWith(UNFINISHED_DATABASE_PREFIX)) {
+        fs.rmSync(join(directory, name), { force: true });
+      }
     }
   } catch (error) {
     throw fromSystemError(directory, "removing an unfinished bootstrap", error);
@@ -149,17 +154,17 @@ function assertOptions(options: BootstrapOptions): void {
 /** @throws StorageError `alreadyBootstrapped`, or `notEmpty` for files other than `allowedFiles`. */
 export function requireEmpty(directory: string, allowedFiles: readonly string[] = []): void {
   const names = fs.readdirSync(directory);
-  if (names.includes(DATABASE_FILE)) throw alreadyBootstrapped(directory);
+  if (names.includes(DATABASE_FILE)) throw alreadyBootstrappedError(directory);
   // Tolerate cache folders, because a service's home directory is often its data directory. The
   // cache folder `quorate` holds a downloaded Node.js.
   const isCache = (name: string): boolean =>
     name === ".cache" ||
-    name === COMPILE_CACHE ||
-    (name === "quorate" && names.includes(COMPILE_CACHE)) ||
-    fs.existsSync(join(directory, name, COMPILE_CACHE));
+    name === COMPILE_CACHE_FOLDER ||
+    (name === "quorate" && names.includes(COMPILE_CACHE_FOLDER)) ||
+    fs.existsSync(join(directory, name, COMPILE_CACHE_FOLDER));
   const unexpectedNames = names.filter(
     (name) =>
-      !name.startsWith(UNFINISHED_PREFIX) &&
+      !name.startsWith(UNFINISHED_DATABASE_PREFIX) &&
       ![...IGNORED_NAMES, ...allowedFiles].includes(name) &&
       !isCache(name),
   );
@@ -173,7 +178,7 @@ export function requireEmpty(directory: string, allowedFiles: readonly string[] 
   });
 }
 
-function alreadyBootstrapped(directory: string): StorageError {
+function alreadyBootstrappedError(directory: string): StorageError {
   return new StorageError({
     code: "alreadyBootstrapped",
     subject: directory,
@@ -188,11 +193,11 @@ function alreadyBootstrapped(directory: string): StorageError {
  * Gives the finished database its real name. This uses a hard link because, unlike a rename, a link
  * fails if a concurrent bootstrap finished first.
  */
-function publish(temporaryPath: string, directory: string): void {
+function linkDatabaseIntoPlace(temporaryPath: string, directory: string): void {
   try {
     fs.linkSync(temporaryPath, join(directory, DATABASE_FILE));
   } catch (error) {
-    if (errorCode(error) === "EEXIST") throw alreadyBootstrapped(directory);
+    if (errorCode(error) === "EEXIST") throw alreadyBootstrappedError(directory);
     throw error;
   }
   syncFolder(directory);

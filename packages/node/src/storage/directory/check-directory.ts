@@ -7,7 +7,7 @@ import { errorCode, fromSystemError, StorageError } from "../failures/storage-er
 const { R_OK, W_OK, X_OK } = fs.constants;
 
 /** The files and folders that a node reads and writes at startup, if they exist. */
-const USED_NAMES = [DATABASE_FILE, `${DATABASE_FILE}-wal`, SNAPSHOTS_FOLDER];
+const STARTUP_FILE_NAMES = [DATABASE_FILE, `${DATABASE_FILE}-wal`, SNAPSHOTS_FOLDER];
 
 /**
  * Checks that `directory` was bootstrapped, and that this process can read and write it. This runs
@@ -17,12 +17,12 @@ const USED_NAMES = [DATABASE_FILE, `${DATABASE_FILE}-wal`, SNAPSHOTS_FOLDER];
  * @throws StorageError `notBootstrapped`, or `io` with the system's error.
  */
 export function checkDirectory(directory: string): void {
-  const names = namesIn(directory);
-  if (names === null) throw notBootstrapped(directory, "does not exist");
+  const names = listDirectory(directory);
+  if (names === null) throw notBootstrappedError(directory, "does not exist");
   if (!names.includes(DATABASE_FILE)) throw missingDatabaseError(directory, names);
   try {
     fs.accessSync(directory, R_OK | W_OK | X_OK);
-    for (const name of USED_NAMES) {
+    for (const name of STARTUP_FILE_NAMES) {
       if (names.includes(name)) fs.accessSync(join(directory, name), R_OK | W_OK);
     }
   } catch (error) {
@@ -36,18 +36,18 @@ export function checkDirectory(directory: string): void {
  * @throws StorageError `io`.
  */
 export function isBootstrapped(directory: string): boolean {
-  return namesIn(directory)?.includes(DATABASE_FILE) === true;
+  return listDirectory(directory)?.includes(DATABASE_FILE) === true;
 }
 
 /** @throws StorageError `damaged` if `directory` has a node's files, but has lost its database. */
 export function requireNoOrphanedFiles(directory: string): void {
-  const names = namesIn(directory) ?? [];
+  const names = listDirectory(directory) ?? [];
   const error = names.includes(DATABASE_FILE) ? null : missingDatabaseError(directory, names);
   if (error?.code === "damaged") throw error;
 }
 
 /** Returns null if the directory does not exist. */
-function namesIn(directory: string): string[] | null {
+function listDirectory(directory: string): string[] | null {
   try {
     return fs.readdirSync(directory);
   } catch (error) {
@@ -64,11 +64,11 @@ function isLink(path: string): boolean {
   return fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
-function notBootstrapped(directory: string, what: string): StorageError {
+function notBootstrappedError(directory: string, problem: string): StorageError {
   return new StorageError({
     code: "notBootstrapped",
     subject: directory,
-    verb: `${what}: no node was bootstrapped there`,
+    verb: `${problem}: no node was bootstrapped there`,
     remedy:
       "Correct the path, mount its disk, or bootstrap a new cluster with --bootstrap. A node that " +
       "lost its data must not rejoin under its old name: it could vote twice in a term",
@@ -81,17 +81,19 @@ function notBootstrapped(directory: string, what: string): StorageError {
  * or after an unfinished bootstrap, it is `notBootstrapped`.
  */
 function missingDatabaseError(directory: string, names: readonly string[]): StorageError {
-  const orphan = names.find(
+  const orphanedFile = names.find(
     (name) => name === SNAPSHOTS_FOLDER || /^raft\.db(?:-wal|\.damaged|-wal\.damaged)$/u.test(name),
   );
-  const isUnfinished = names.some((name) => name.startsWith(DATABASE_FILE + UNFINISHED_SUFFIX));
-  if (orphan === undefined || isUnfinished) {
-    return notBootstrapped(directory, `holds no ${DATABASE_FILE}`);
+  const isBootstrapUnfinished = names.some((name) =>
+    name.startsWith(DATABASE_FILE + UNFINISHED_SUFFIX),
+  );
+  if (orphanedFile === undefined || isBootstrapUnfinished) {
+    return notBootstrappedError(directory, `holds no ${DATABASE_FILE}`);
   }
   return new StorageError({
     code: "damaged",
     subject: directory,
-    verb: `contains a node's ${orphan}, but no ${DATABASE_FILE}`,
+    verb: `contains a node's ${orphanedFile}, but no ${DATABASE_FILE}`,
     remedy:
       `Put this node's ${DATABASE_FILE} back. If it is lost, replace this node with a new one under ` +
       "a new name: the other members have the committed data",

@@ -112,7 +112,7 @@ function lockSocketPath(directory: string): string {
  * Whether the connection error shows that nobody holds the lock. After any other error, there may
  * be a holder that this process is not allowed to contact.
  */
-function isUnheld(error: Error): boolean {
+function isNoListenerError(error: Error): boolean {
   return ["ENOENT", "ECONNREFUSED"].includes(errorCode(error) ?? "");
 }
 
@@ -133,36 +133,36 @@ export function readLock(directory: string): Promise<LockState> {
       if (text.length > REPLY_MAX_CHARACTERS) settle({ kind: "silent" });
     });
     socket.on("end", () => settle(parseReply(text)));
-    socket.on("error", (error) => settle({ kind: isUnheld(error) ? "free" : "silent" }));
+    socket.on("error", (error) => settle({ kind: isNoListenerError(error) ? "free" : "silent" }));
   });
 }
 
 /** The error for a directory whose database is locked by another process. */
-export async function lockedError(directory: string): Promise<StorageError> {
+export async function explainLockedDirectory(directory: string): Promise<StorageError> {
   const state = await readLock(directory);
   if (state.kind === "held") {
     const { nodeId, clusterId, pid } = state.holder;
-    return locked(
+    return directoryInUseError(
       directory,
       `is in use by node ${nodeId} of cluster ${clusterId}, process ${pid}`,
       "Stop that node first, or give this one its own directory",
     );
   }
   if (state.kind === "silent") {
-    return locked(
+    return directoryInUseError(
       directory,
       "is in use by a node that does not answer; it may be paused (SIGSTOP), or run by another user",
       "Resume or stop that node first, or give this one its own directory",
     );
   }
-  return locked(
+  return directoryInUseError(
     directory,
     "is in use: a program has its database open, or a node is starting or stopping on it",
     "Close that program (such as a SQLite tool) or wait for that node, then try again",
   );
 }
 
-function locked(directory: string, verb: string, remedy: string): StorageError {
+function directoryInUseError(directory: string, verb: string, remedy: string): StorageError {
   return new StorageError({ code: "locked", subject: directory, verb, remedy });
 }
 

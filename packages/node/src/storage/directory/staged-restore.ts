@@ -28,13 +28,13 @@ const UNFINISHED_FILE = "unfinished";
  * unique id. All of the metadata is in the name, so one atomic rename stores the snapshot and its
  * metadata together.
  */
-const STAGED_NAME = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
+const STAGED_FILE_NAME_PATTERN = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
 
 /**
  * Where a snapshot file stores its format version: after the header and four magic bytes. A data
  * directory that holds the snapshot gets the same format version.
  */
-const FORMAT_OFFSET = HEADER_BYTES + 4;
+const FORMAT_VERSION_OFFSET = HEADER_BYTES + 4;
 
 /**
  * The file is synced each time this many bytes have been written. The restore command times out if
@@ -71,22 +71,22 @@ export class StagedRestore implements RestoreStaging {
     verify?: () => Promise<void>,
   ): Promise<void> {
     const folder = join(this.#guard.directory, RESTORE_FOLDER);
-    const unfinished = join(folder, UNFINISHED_FILE);
+    const unfinishedPath = join(folder, UNFINISHED_FILE);
     let isVerifying = false;
     try {
       this.discard();
       makeDurableFolder(folder);
-      await writeSnapshot(unfinished, state, chunks);
+      await writeSnapshot(unfinishedPath, state, chunks);
       isVerifying = true;
       await verify?.();
       isVerifying = false;
       this.#guard.check();
-      fs.renameSync(unfinished, join(folder, stagedFileName(state)));
+      fs.renameSync(unfinishedPath, join(folder, stagedFileName(state)));
       syncFolder(folder);
       this.#state = state;
     } catch (error) {
       this.#guard.check();
-      await fs.promises.rm(unfinished, { force: true }).catch(() => undefined);
+      await fs.promises.rm(unfinishedPath, { force: true }).catch(() => undefined);
       throw isVerifying || errorCode(error) === null
         ? error
         : fromSystemError(folder, "writing the backup's state", error);
@@ -104,7 +104,7 @@ export class StagedRestore implements RestoreStaging {
     try {
       const descriptor = fs.openSync(path, "r");
       try {
-        fs.readSync(descriptor, bytes, 0, bytes.length, FORMAT_OFFSET);
+        fs.readSync(descriptor, bytes, 0, bytes.length, FORMAT_VERSION_OFFSET);
       } finally {
         fs.closeSync(descriptor);
       }
@@ -120,7 +120,7 @@ export class StagedRestore implements RestoreStaging {
   discard(): void {
     this.#guard.check();
     this.#state = null;
-    removeFolder(this.#guard.directory);
+    removeRestoreFiles(this.#guard.directory);
   }
 }
 
@@ -140,7 +140,7 @@ export function adoptStagedRestore(directory: string): void {
       fs.renameSync(join(directory, RESTORE_FOLDER, stagedFileName(state)), target);
       syncFolder(folder);
     }
-    removeFolder(directory);
+    removeRestoreFiles(directory);
   } catch (error) {
     throw fromSystemError(directory, "moving the restored state into place", error);
   }
@@ -159,7 +159,7 @@ function stagedFileName({ origin, stateHash, index, term }: InitialState): strin
 function findStaged(directory: string): InitialState | null {
   const folder = join(directory, RESTORE_FOLDER);
   for (const name of isFolder(folder) ? fs.readdirSync(folder) : []) {
-    const [, origin, stateHash = "", index, term] = STAGED_NAME.exec(name) ?? [];
+    const [, origin, stateHash = "", index, term] = STAGED_FILE_NAME_PATTERN.exec(name) ?? [];
     if (origin !== undefined) {
       return { origin, stateHash, index: Number(index), term: Number(term) };
     }
@@ -175,11 +175,13 @@ function isFolder(path: string): boolean {
  * Deletes a restore's files from the staging folder, and then the folder if it is empty. Other
  * files stay, because an operator may keep backups in a folder of the same name.
  */
-function removeFolder(directory: string): void {
+function removeRestoreFiles(directory: string): void {
   const folder = join(directory, RESTORE_FOLDER);
   if (!isFolder(folder)) return;
   const names = fs.readdirSync(folder);
-  const restoreFiles = names.filter((name) => name === UNFINISHED_FILE || STAGED_NAME.test(name));
+  const restoreFiles = names.filter(
+    (name) => name === UNFINISHED_FILE || STAGED_FILE_NAME_PATTERN.test(name),
+  );
   for (const name of restoreFiles) fs.rmSync(join(folder, name), { force: true });
   syncFolder(folder);
   if (restoreFiles.length === names.length) fs.rmdirSync(folder);

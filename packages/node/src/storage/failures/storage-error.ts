@@ -2,7 +2,7 @@ import { QuorateError } from "@quorate/wire";
 
 import { InvariantError } from "../../raft/index.ts";
 import { shortageOf } from "./shortage.ts";
-import { systemRemedy, unnamedErrorCode } from "./system-failure.ts";
+import { systemErrorRemedy, resolveUnknownErrorCode } from "./system-failure.ts";
 
 /** The possible values of `StorageError.code`. */
 export const STORAGE_ERROR_CODES = [
@@ -83,7 +83,7 @@ function describeCause(cause: unknown): string {
 /** The `code` of a system or SQLite error; null when it has none. */
 export function errorCode(error: unknown): string | null {
   if (!(error instanceof Error) || !("code" in error)) return null;
-  return typeof error.code === "string" ? (unnamedErrorCode(error) ?? error.code) : null;
+  return typeof error.code === "string" ? (resolveUnknownErrorCode(error) ?? error.code) : null;
 }
 
 /** Whether `error` means that another connection has locked the database. */
@@ -179,7 +179,7 @@ export function fromSystemError(path: string, activity: string, error: unknown):
       code: "io",
       subject: path,
       verb: `failed while ${activity} (${describeCause(error)})`,
-      remedy: systemRemedy(path, code),
+      remedy: systemErrorRemedy(path, code),
     },
     options,
   );

@@ -15,22 +15,22 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ENOTCONN: "The network mount is disconnected: remount it, then start the node again",
 };
 
-const ACCESS_DENIED: ReadonlySet<string> = new Set(["EACCES", "EPERM", "SQLITE_PERM"]);
+const ACCESS_DENIED_CODES: ReadonlySet<string> = new Set(["EACCES", "EPERM", "SQLITE_PERM"]);
 
 /**
  * The real name of a system error that Node reports as `UNKNOWN`, such as an exhausted quota
  * (EDQUOT) or a stale mount (ESTALE). Null for any other error.
  */
-export function unnamedErrorCode(error: Error): string | null {
+export function resolveUnknownErrorCode(error: Error): string | null {
   const { code, errno } = error as NodeJS.ErrnoException;
   if (errno === undefined || !/^unknown/iu.test(code ?? "")) return null;
-  const named = Object.entries(constants.errno).find(([, number]) => number === -errno);
-  return named?.[0] ?? null;
+  const errnoEntry = Object.entries(constants.errno).find(([, number]) => number === -errno);
+  return errnoEntry?.[0] ?? null;
 }
 
 /** Whether access was denied. This implies nothing about the state of the data. */
 function isAccessDenied(code: string): boolean {
-  return ACCESS_DENIED.has(code) || code.startsWith("SQLITE_READONLY");
+  return ACCESS_DENIED_CODES.has(code) || code.startsWith("SQLITE_READONLY");
 }
 
 /** The user id of the owner of `path`, or of its nearest accessible parent. */
@@ -49,7 +49,7 @@ function ownerOf(path: string): number | null {
  * What an operator can do about system error `code` on `path`. No remedy deletes anything, because
  * inaccessible data is not lost.
  */
-export function systemRemedy(path: string, code: string): string {
+export function systemErrorRemedy(path: string, code: string): string {
   if (!isAccessDenied(code)) {
     return REMEDIES[code] ?? "Check the disk and the permissions, then start the node again";
   }

@@ -5,13 +5,13 @@ import type { Database, Statement } from "better-sqlite3";
  * Compaction runs in steps of one transaction each. A step deletes at most this many rows, and
  * stops once it has deleted `STEP_BYTES`.
  */
-const STEP_ROWS = 500;
+const STEP_MAX_ROWS = 500;
 const STEP_BYTES = 2 * 1024 * 1024;
 
 /** A step returns at most this many bytes to the file system. */
 const SHRINK_STEP_BYTES = 1024 * 1024;
 /** Free space kept in the file, because the log will grow again. */
-const SPARE_BYTES = 4 * 1024 * 1024;
+const RETAINED_FREE_BYTES = 4 * 1024 * 1024;
 
 /** A step works in slices of this size, and checks its deadline after each slice. */
 const SLICE_BYTES = 64 * 1024;
@@ -20,7 +20,7 @@ const SLICE_BYTES = 64 * 1024;
  * A step ignores its deadline until it has deleted this many times the bytes appended since the
  * previous step. So compaction keeps up with writes even on a slow disk.
  */
-const DELETE_RATIO = 2;
+const MIN_DELETE_TO_APPEND_RATIO = 2;
 
 interface RowSlice {
   readonly lastIndex: LogIndex;
@@ -44,14 +44,14 @@ export class Compaction {
   readonly #begin: Statement<[]>;
   readonly #commit: Statement<[]>;
   readonly #pageBytes: number;
-  #beforeFirstIndex: LogIndex;
+  #deleteThroughIndex: LogIndex;
   #hasRowsToDelete = true;
-  #addedBytes = 0;
+  #bytesAppendedSinceStep = 0;
 
-  constructor(database: Database, beforeFirstIndex: LogIndex) {
+  constructor(database: Database, deleteThroughIndex: LogIndex) {
     this.#database = database;
     this.#pageBytes = Number(database.pragma("page_size", { simple: true }));
-    this.#beforeFirstIndex = beforeFirstIndex;
+    this.#deleteThroughIndex = deleteThroughIndex;
     this.#selectOldestRows = database
       .prepare<[LogIndex, number], [LogIndex, number]>(
         "SELECT idx, length(data) FROM log WHERE idx <= ? ORDER BY idx LIMIT ?",
@@ -65,14 +65,14 @@ export class Compaction {
 
   /** Records that the log starts after `index`, so that the rows up to it can be deleted. */
   logStartsAfter(index: LogIndex): void {
-    if (index === this.#beforeFirstIndex) return;
-    this.#beforeFirstIndex = index;
+    if (index === this.#deleteThroughIndex) return;
+    this.#deleteThroughIndex = index;
     this.#hasRowsToDelete = true;
   }
 
   /** Records that `bytes` of rows were appended to the log. */
   onAppended(bytes: number): void {
-    if (this.#hasRowsToDelete) this.#addedBytes += bytes;
+    if (this.#hasRowsToDelete) this.#bytesAppendedSinceStep += bytes;
   }
 
   /**
@@ -81,17 +81,21 @@ export class Compaction {
    */
   removeRows(isPastDeadline: () => boolean): boolean {
     if (!this.#hasRowsToDelete) return false;
-    const minBytes = DELETE_RATIO * this.#addedBytes;
-    this.#addedBytes = 0;
-    let slice = this.#oldestRows(STEP_ROWS);
+    const minBytesToDelete = MIN_DELETE_TO_APPEND_RATIO * this.#bytesAppendedSinceStep;
+    this.#bytesAppendedSinceStep = 0;
+    let slice = this.#oldestRows(STEP_MAX_ROWS);
     this.#hasRowsToDelete = slice !== null;
     if (slice === null) return false;
     this.#begin.run();
-    for (let count = 0, bytes = 0; slice !== null; slice = this.#oldestRows(STEP_ROWS - count)) {
+    for (
+      let count = 0, bytes = 0;
+      slice !== null;
+      slice = this.#oldestRows(STEP_MAX_ROWS - count)
+    ) {
       this.#deleteRows.run(slice.lastIndex);
       count += slice.count;
       bytes += slice.bytes;
-      if (bytes >= STEP_BYTES || (bytes >= minBytes && isPastDeadline())) break;
+      if (bytes >= STEP_BYTES || (bytes >= minBytesToDelete && isPastDeadline())) break;
     }
     this.#commit.run();
     return true;
@@ -103,7 +107,7 @@ export class Compaction {
    */
   shrink(isPastDeadline: () => boolean): boolean {
     const freeBytes = (this.#countFreePages.get() ?? 0) * this.#pageBytes;
-    if (freeBytes < SPARE_BYTES + SHRINK_STEP_BYTES) return false;
+    if (freeBytes < RETAINED_FREE_BYTES + SHRINK_STEP_BYTES) return false;
     this.#begin.run();
     for (let bytes = 0; bytes < SHRINK_STEP_BYTES; bytes += SLICE_BYTES) {
       this.#database.pragma(`incremental_vacuum(${SLICE_BYTES / this.#pageBytes})`);
@@ -122,7 +126,7 @@ export class Compaction {
     let count = 0;
     let bytes = 0;
     for (const [index, rowBytes] of this.#selectOldestRows.iterate(
-      this.#beforeFirstIndex,
+      this.#deleteThroughIndex,
       maxCount,
     )) {
       lastIndex = index;

@@ -8,7 +8,7 @@ import type { WalFile } from "./wal-file.ts";
  * How many bytes at the start of the database file are checksummed to detect an overwrite. These
  * pages hold the term, the vote, the commit index and the root page of the log table.
  */
-const HEAD_BYTES = 128 * 1024;
+const CHECKSUMMED_PREFIX_BYTES = 128 * 1024;
 
 /**
  * Detects that an open database or its write-ahead log was deleted, replaced or overwritten. SQLite
@@ -19,13 +19,13 @@ export class DatabaseFiles {
   readonly #path: string;
   readonly #wal: WalFile;
   readonly #descriptor: number;
-  readonly #head = new Uint8Array(HEAD_BYTES);
+  readonly #prefixBuffer = new Uint8Array(CHECKSUMMED_PREFIX_BYTES);
   #databaseFingerprint: string;
   /**
    * The write-ahead log's length and checksum at the last check. Committed frames must not change
    * until they are checkpointed.
    */
-  #lastWal: { readonly frames: number; readonly checksum: string | null } | null = null;
+  #walAtLastCheck: { readonly frames: number; readonly checksum: string | null } | null = null;
 
   constructor(path: string, wal: WalFile) {
     this.#path = path;
@@ -41,15 +41,18 @@ export class DatabaseFiles {
   /** Call after each checkpoint, even a failed one. Nothing else writes to the database file. */
   onCheckpoint(): void {
     this.#databaseFingerprint = this.#fingerprintDatabase();
-    this.#lastWal = null;
+    this.#walAtLastCheck = null;
   }
 
   /**
    * Describes the problem if the database or its write-ahead log is no longer at its path, or
    * returns null.
    */
-  findMoved(): string | null {
-    return findLoss(this.#path, this.#descriptor) ?? this.#wal.findLoss(`${this.#path}-wal`);
+  describeMissingFile(): string | null {
+    return (
+      findLoss(this.#path, this.#descriptor) ??
+      this.#wal.checkDeletedOrReplaced(`${this.#path}-wal`)
+    );
   }
 
   /**
@@ -57,19 +60,19 @@ export class DatabaseFiles {
    *
    * @param frames The length of the write-ahead log, or 0 if all of it is checkpointed.
    */
-  findOverwritten(frames: number): string | null {
+  describeOverwrittenFile(frames: number): string | null {
     if (this.#fingerprintDatabase() !== this.#databaseFingerprint) {
       return `${this.#path} was overwritten`;
     }
-    const previousWal = this.#lastWal;
+    const previousWal = this.#walAtLastCheck;
     const firstFrameToCheck = Math.min(previousWal?.frames ?? 0, frames - 1);
-    this.#lastWal =
+    this.#walAtLastCheck =
       frames === 0
         ? null
         : { frames, checksum: this.#wal.checksumAfter(frames, firstFrameToCheck) };
     const isChanged =
       previousWal !== null && this.#wal.checksumAfter(previousWal.frames) !== previousWal.checksum;
-    return isChanged || this.#lastWal?.checksum === null
+    return isChanged || this.#walAtLastCheck?.checksum === null
       ? `${this.#path}-wal was overwritten`
       : null;
   }
@@ -83,7 +86,13 @@ export class DatabaseFiles {
   }
 
   #fingerprintDatabase(): string {
-    const length = fs.readSync(this.#descriptor, this.#head, 0, HEAD_BYTES, 0);
-    return `${this.databaseBytes()}:${crc32(this.#head.subarray(0, length))}`;
+    const length = fs.readSync(
+      this.#descriptor,
+      this.#prefixBuffer,
+      0,
+      CHECKSUMMED_PREFIX_BYTES,
+      0,
+    );
+    return `${this.databaseBytes()}:${crc32(this.#prefixBuffer.subarray(0, length))}`;
   }
 }

@@ -95,7 +95,7 @@ export class DatabaseLoader {
    *
    * @throws StorageError `otherCluster`, `otherNode` or `damaged`.
    */
-  identity(expect: ExpectedIdentity): DirectoryIdentity {
+  readIdentity(expect: ExpectedIdentity): DirectoryIdentity {
     const columns = "formatVersion, clusterId, nodeId, incarnation, createdAt, bootNumber";
     const row = this.#readSingleRow<DirectoryIdentity & Checksummed>(
       "meta",
@@ -104,8 +104,8 @@ export class DatabaseLoader {
     const { formatVersion, clusterId, nodeId, incarnation, createdAt, bootNumber } = row;
     const values = [formatVersion, clusterId, nodeId, incarnation, createdAt, bootNumber];
     this.#checkChecksum("meta", row.checksum, rowChecksum(...values));
-    this.#checkNumbers("meta", [bootNumber]);
-    checkExpected(this.#path, expect, row);
+    this.#checkNonNegativeIntegers("meta", [bootNumber]);
+    checkExpectedIdentity(this.#path, expect, row);
     return { formatVersion, clusterId, nodeId, incarnation, createdAt, bootNumber };
   }
 
@@ -115,29 +115,29 @@ export class DatabaseLoader {
    * The caller must then persist this truncated state before using it.
    * @throws StorageError `damaged`. The listener must discard everything it has received.
    */
-  contents(identity: DirectoryIdentity, listener: LoadListener): LoadedContents {
+  readContents(identity: DirectoryIdentity, listener: LoadListener): LoadedContents {
     checkPages(this.#database, this.#path);
-    const addresses = this.#addresses();
-    const peers = this.#peers();
-    const storedHardState = this.#hardState();
-    const snapshot = this.#snapshot();
+    const addresses = this.#readAddresses();
+    const peers = this.#readPeers();
+    const storedHardState = this.#readHardState();
+    const snapshot = this.#readSnapshotPoint();
     listener.onSnapshot(snapshot);
-    const bounds = this.#logBounds(snapshot);
+    const bounds = this.#readLogBounds(snapshot);
     const context = { hardState: storedHardState, snapshot, beforeFirst: bounds.beforeFirst };
     const log = new LogReader(this.#database, this.#path, context, (records) => {
       listener.onEntries(records);
     }).read();
-    if (log.last.term > storedHardState.currentTerm) {
+    if (log.lastIntactEntry.term > storedHardState.currentTerm) {
       throw damaged(
         this.#path,
-        `the log ends in term ${log.last.term}, but currentTerm is ${storedHardState.currentTerm}`,
+        `the log ends in term ${log.lastIntactEntry.term}, but currentTerm is ${storedHardState.currentTerm}`,
       );
     }
     const hardState = {
       ...storedHardState,
-      commitIndex: Math.min(storedHardState.commitIndex, log.last.index),
+      commitIndex: Math.min(storedHardState.commitIndex, log.lastIntactEntry.index),
     };
-    const voteFloor = higherVoteFloor(bounds.voteFloor, log.endBeforeDamage);
+    const voteFloor = higherVoteFloor(bounds.voteFloor, log.originalEndUpperBound);
     const { beforeFirst, damage: warning } = log;
     const contents = {
       identity,
@@ -149,10 +149,10 @@ export class DatabaseLoader {
       voteFloor,
       warning,
     };
-    return { contents, lastIndex: log.last.index };
+    return { contents, lastIndex: log.lastIntactEntry.index };
   }
 
-  #hardState(): HardState {
+  #readHardState(): HardState {
     const row = this.#readSingleRow<HardState & Checksummed>(
       "hard_state",
       "currentTerm, votedFor, commitIndex, checksum",
@@ -163,11 +163,11 @@ export class DatabaseLoader {
       row.checksum,
       rowChecksum(currentTerm, votedFor, commitIndex),
     );
-    this.#checkNumbers("hard_state", [currentTerm, commitIndex]);
+    this.#checkNonNegativeIntegers("hard_state", [currentTerm, commitIndex]);
     return { currentTerm, votedFor, commitIndex };
   }
 
-  #snapshot(): SnapshotPoint {
+  #readSnapshotPoint(): SnapshotPoint {
     const row = this.#readSingleRow<SnapshotRow>(
       "snapshot",
       "lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex, checksum",
@@ -175,13 +175,17 @@ export class DatabaseLoader {
     const { lastIncludedIndex, lastIncludedTerm, configurationIndex } = row;
     const values = [lastIncludedIndex, lastIncludedTerm, row.configuration, configurationIndex];
     this.#checkChecksum("snapshot", row.checksum, rowChecksum(...values));
-    this.#checkNumbers("snapshot", [lastIncludedIndex, lastIncludedTerm, configurationIndex]);
+    this.#checkNonNegativeIntegers("snapshot", [
+      lastIncludedIndex,
+      lastIncludedTerm,
+      configurationIndex,
+    ]);
     // The cast is safe: the checksum shows that this program wrote these bytes.
     const configuration = configurationOf(JSON.parse(row.configuration) as Configuration);
     return { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
   }
 
-  #logBounds(snapshot: SnapshotPoint): {
+  #readLogBounds(snapshot: SnapshotPoint): {
     readonly beforeFirst: EntryId;
     readonly voteFloor: EntryId | null;
   } {
@@ -193,7 +197,7 @@ export class DatabaseLoader {
     const values = [beforeFirstIndex, beforeFirstTerm, voteFloorIndex, voteFloorTerm];
     this.#checkChecksum("log_bounds", row.checksum, rowChecksum(...values));
     const numbers = [beforeFirstIndex, beforeFirstTerm, voteFloorIndex ?? 0, voteFloorTerm ?? 0];
-    this.#checkNumbers("log_bounds", numbers);
+    this.#checkNonNegativeIntegers("log_bounds", numbers);
     if (beforeFirstIndex > snapshot.lastIncludedIndex) {
       throw damaged(this.#path, `the log begins after ${beforeFirstIndex}, beyond the snapshot`);
     }
@@ -204,7 +208,7 @@ export class DatabaseLoader {
     };
   }
 
-  #addresses(): (readonly [NodeId, string])[] {
+  #readAddresses(): (readonly [NodeId, string])[] {
     const rows = this.#database
       .prepare<[], { nodeId: NodeId; address: string; checksum: number }>(
         "SELECT nodeId, address, checksum FROM members ORDER BY nodeId",
@@ -216,7 +220,7 @@ export class DatabaseLoader {
     });
   }
 
-  #peers(): (readonly [NodeId, PeerIdentity])[] {
+  #readPeers(): (readonly [NodeId, PeerIdentity])[] {
     const rows = this.#database
       .prepare<[], PeerRow>(
         "SELECT nodeId, incarnation, bootNumber, bootId, checksum FROM peers ORDER BY nodeId",
@@ -224,7 +228,7 @@ export class DatabaseLoader {
       .all();
     return rows.map(({ nodeId, incarnation, bootNumber, bootId, checksum }) => {
       this.#checkChecksum("peers", checksum, rowChecksum(nodeId, incarnation, bootNumber, bootId));
-      this.#checkNumbers("peers", [bootNumber]);
+      this.#checkNonNegativeIntegers("peers", [bootNumber]);
       return [nodeId, { incarnation, bootNumber, bootId }] as const;
     });
   }
@@ -243,7 +247,7 @@ export class DatabaseLoader {
     throw damaged(this.#path, `a row of table ${table} does not match its checksum`);
   }
 
-  #checkNumbers(table: string, numbers: readonly number[]): void {
+  #checkNonNegativeIntegers(table: string, numbers: readonly number[]): void {
     if (numbers.every((number) => Number.isSafeInteger(number) && number >= 0)) return;
     throw damaged(this.#path, `table ${table} holds a number outside 0 to 2^53 - 1`);
   }
@@ -266,7 +270,11 @@ function higherVoteFloor(stored: EntryId | null, found: EntryId | null): EntryId
   return isAsUpToDate(stored, found) ? stored : found;
 }
 
-function checkExpected(path: string, expect: ExpectedIdentity, found: DirectoryIdentity): void {
+function checkExpectedIdentity(
+  path: string,
+  expect: ExpectedIdentity,
+  found: DirectoryIdentity,
+): void {
   if (expect.clusterId !== undefined && expect.clusterId !== found.clusterId) {
     throw new StorageError({
       code: "otherCluster",
@@ -303,8 +311,8 @@ function checkPages(database: Database, path: string): void {
   database.pragma("ignore_check_constraints = OFF");
   if (result === "ok") return;
   // SQLite's report is a heading line followed by the problem. Keep only the problem.
-  const what = String(result)
+  const problem = String(result)
     .split("\n")
     .findLast((line) => line !== "");
-  throw damaged(path, `SQLite's integrity check failed (${what})`);
+  throw damaged(path, `SQLite's integrity check failed (${problem})`);
 }

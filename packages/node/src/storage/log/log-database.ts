@@ -45,7 +45,7 @@ interface LogBounds {
   readonly voteFloor: EntryId | null;
 }
 
-type Values = (string | number | Uint8Array | null)[];
+type SqlParameters = (string | number | Uint8Array | null)[];
 
 /**
  * Writes to the database of a data directory. Runs in the storage thread, and blocks on disk I/O.
@@ -58,7 +58,7 @@ export class LogDatabase {
   readonly #guard: DirectoryGuard;
   readonly #database: Database;
   readonly #wal: WalFile;
-  readonly #statements: Readonly<Record<StatementName, Statement<Values>>>;
+  readonly #statements: Readonly<Record<StatementName, Statement<SqlParameters>>>;
   readonly #walFramesQuery: WalFramesQuery;
   readonly #pageCountQuery: Statement<[], number>;
   readonly #pageBytes: number;
@@ -67,7 +67,7 @@ export class LogDatabase {
   #identity: DirectoryIdentity;
   #bounds: LogBounds;
   #lastIndex: LogIndex;
-  #shortage: Shortage | null = null;
+  #lastSpaceShortage: Shortage | null = null;
   /**
    * Whether a rolled-back transaction has left frames in the write-ahead log. No transaction may
    * begin until they are erased.
@@ -111,7 +111,7 @@ export class LogDatabase {
     return identity;
   }
 
-  /** Enables {@link LogDatabase.findLoss}. */
+  /** Enables {@link LogDatabase.detectFileLoss}. */
   watchFiles(): void {
     this.#files = new DatabaseFiles(this.#path, this.#wal);
   }
@@ -121,15 +121,15 @@ export class LogDatabase {
    * null if nothing did. After such a loss nothing more may be committed, because the next start
    * would not find those writes.
    */
-  findLoss(): FileLoss | null {
+  detectFileLoss(): FileLoss | null {
     const files = this.#files;
     if (files === null) return null;
     // A write that has failed leaves its transaction open.
     const hasFailedWrite = this.#database.inTransaction;
     const frames = hasFailedWrite || this.walBytes() === 0 ? 0 : countFrames(this.#walFramesQuery);
-    const overwritten = files.findOverwritten(frames);
+    const overwritten = files.describeOverwrittenFile(frames);
     if (overwritten !== null) return { what: overwritten, mayClose: false };
-    const moved = files.findMoved();
+    const moved = files.describeMissingFile();
     if (moved === null) return null;
     // If only the write-ahead log was deleted, checkpoint it now. The database would otherwise look
     // intact, and lack the latest writes.
@@ -140,7 +140,7 @@ export class LogDatabase {
 
   /** Cause of the last out-of-space failure: disk or quota. */
   get shortage(): Shortage | null {
-    return this.#shortage;
+    return this.#lastSpaceShortage;
   }
 
   /**
@@ -270,7 +270,7 @@ export class LogDatabase {
     const cause = (hidesCause ? findWriteError(probePath, sizeBytes) : null) ?? error;
     const shortage = shortageOf(errorCode(cause));
     if (shortage?.isOfRoom !== true) throw fromSystemError(this.#path, operation, cause);
-    this.#shortage = shortage;
+    this.#lastSpaceShortage = shortage;
   }
 
   /**
@@ -390,9 +390,11 @@ const STATEMENTS = {
 
 type StatementName = keyof typeof STATEMENTS;
 
-function prepareStatements(database: Database): Readonly<Record<StatementName, Statement<Values>>> {
-  const prepare = (name: StatementName): Statement<Values> =>
-    database.prepare<Values>(STATEMENTS[name]);
+function prepareStatements(
+  database: Database,
+): Readonly<Record<StatementName, Statement<SqlParameters>>> {
+  const prepare = (name: StatementName): Statement<SqlParameters> =>
+    database.prepare<SqlParameters>(STATEMENTS[name]);
   return {
     begin: prepare("begin"),
     commit: prepare("commit"),

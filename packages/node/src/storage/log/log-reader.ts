@@ -9,7 +9,7 @@ import { damaged } from "../failures/storage-error.ts";
 /** Entries are sent to the main thread in chunks of about this size. */
 const CHUNK_BYTES = 1024 * 1024;
 /** Initial buffer size: enough for the log of a small cluster. */
-const FIRST_CHUNK_BYTES = 16 * 1024;
+const INITIAL_BUFFER_BYTES = 16 * 1024;
 
 /**
  * Rows per query. Fetching them one at a time costs 50 % more. The number is small because each row
@@ -41,7 +41,7 @@ export interface LogReadResult {
    * entry that the snapshot covers is damaged, it is the snapshot's last entry.
    */
   readonly beforeFirst: EntryId;
-  readonly last: EntryId;
+  readonly lastIntactEntry: EntryId;
   /** A description of the damage, or null if the log is intact. */
   readonly damage: string | null;
   /**
@@ -49,7 +49,7 @@ export interface LogReadResult {
    * are at least as up-to-date (Raft §5.4.1) as that entry's. Null if no entry was lost, or if the
    * snapshot covers all lost entries.
    */
-  readonly endBeforeDamage: EntryId | null;
+  readonly originalEndUpperBound: EntryId | null;
 }
 
 /**
@@ -63,9 +63,9 @@ export class LogReader {
   readonly #path: string;
   readonly #context: LogContext;
   readonly #onEntries: (records: Uint8Array) => void;
-  #beforeFirst: EntryId;
-  #last: EntryId;
-  readonly #chunk: EntryWriter = new EntryWriter(FIRST_CHUNK_BYTES);
+  #entryBeforeFirst: EntryId;
+  #lastIntactEntry: EntryId;
+  readonly #chunk: EntryWriter = new EntryWriter(INITIAL_BUFFER_BYTES);
 
   constructor(
     database: Database,
@@ -77,8 +77,8 @@ export class LogReader {
     this.#path = path;
     this.#context = context;
     this.#onEntries = onEntries;
-    this.#beforeFirst = context.beforeFirst;
-    this.#last = context.beforeFirst;
+    this.#entryBeforeFirst = context.beforeFirst;
+    this.#lastIntactEntry = context.beforeFirst;
   }
 
   /**
@@ -88,63 +88,68 @@ export class LogReader {
    */
   read(): LogReadResult {
     const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#context.snapshot;
-    let damage = this.#scan();
+    let damage = this.#readUntilDamage();
     if (damage === null) {
       this.#requireIntactLastRow();
       this.#requireNoMisplacedLastEntry();
     }
-    let endBeforeDamage = damage === null ? null : this.#findEnd();
-    if (damage !== null && this.#last.index < index) {
+    let originalEndUpperBound = damage === null ? null : this.#findOriginalEnd();
+    if (damage !== null && this.#lastIntactEntry.index < index) {
       // The snapshot covers the damaged entry, so start the log after the snapshot.
-      this.#last = this.#beforeFirst = { index, term };
-      const laterDamage = this.#scan();
-      if (laterDamage === null) endBeforeDamage = null;
+      this.#lastIntactEntry = this.#entryBeforeFirst = { index, term };
+      const laterDamage = this.#readUntilDamage();
+      if (laterDamage === null) originalEndUpperBound = null;
       damage = laterDamage ?? damage;
     }
     this.#flush();
-    return { beforeFirst: this.#beforeFirst, last: this.#last, damage, endBeforeDamage };
+    return {
+      beforeFirst: this.#entryBeforeFirst,
+      lastIntactEntry: this.#lastIntactEntry,
+      damage,
+      originalEndUpperBound,
+    };
   }
 
   /**
    * Continues after the last entry read. Returns the damage that stopped it, or null at the end of
    * the log.
    */
-  #scan(): string | null {
+  #readUntilDamage(): string | null {
     const selectNextRows = this.#database.prepare<[LogIndex], LogRow>(
       `SELECT idx, term, kind, data, checksum FROM log WHERE idx > ? ORDER BY idx LIMIT ${ROWS_PER_QUERY}`,
     );
     for (
-      let rows = selectNextRows.all(this.#last.index);
+      let rows = selectNextRows.all(this.#lastIntactEntry.index);
       rows.length > 0;
-      rows = selectNextRows.all(this.#last.index)
+      rows = selectNextRows.all(this.#lastIntactEntry.index)
     ) {
       for (const row of rows) {
         const damage = this.#addRow(row);
         if (damage !== null) return damage;
-        this.#last = { index: row.idx, term: row.term };
+        this.#lastIntactEntry = { index: row.idx, term: row.term };
       }
     }
-    this.#requireAllCommittedEntries(this.#last.index);
+    this.#requireAllCommittedEntries(this.#lastIntactEntry.index);
     return null;
   }
 
   /** Validates a row and adds it to the chunk. Returns why it cannot be the next entry, or null. */
   #addRow(row: LogRow): string | null {
     const { idx: index, term, kind, data } = row;
-    const expected = this.#last.index + 1;
+    const expected = this.#lastIntactEntry.index + 1;
     if (index !== expected) return `entry ${expected} is missing before entry ${index}`;
     if (!hasValidFields(row)) return `entry ${index} does not match its checksum`;
     // Adding the entry computes the same checksum that the row stores, so verifying it needs no
     // second pass over the bytes.
     const checksum = this.#chunk.add({ index, term, kind, data });
     const matchesChecksum = checksum === row.checksum;
-    if (matchesChecksum && term >= this.#last.term) {
+    if (matchesChecksum && term >= this.#lastIntactEntry.term) {
       if (this.#chunk.sizeBytes >= CHUNK_BYTES) this.#flush();
       return null;
     }
     this.#chunk.removeLast();
     return matchesChecksum
-      ? `entry ${index} has term ${term}, but the previous entry has term ${this.#last.term}`
+      ? `entry ${index} has term ${term}, but the previous entry has term ${this.#lastIntactEntry.term}`
       : `entry ${index} does not match its checksum`;
   }
 
@@ -165,11 +170,14 @@ export class LogReader {
    * There are few rows to try, because compacted rows are soon deleted.
    */
   #requireNoMisplacedLastEntry(): void {
-    const index = this.#last.index + 1;
+    const index = this.#lastIntactEntry.index + 1;
     const compactedRows = this.#database.prepare<[LogIndex, number], LogRow>(
       "SELECT idx, term, kind, data, checksum FROM log WHERE idx <= ? AND term >= ?",
     );
-    for (const row of compactedRows.iterate(this.#beforeFirst.index, this.#last.term)) {
+    for (const row of compactedRows.iterate(
+      this.#entryBeforeFirst.index,
+      this.#lastIntactEntry.term,
+    )) {
       if (!isIntact({ ...row, idx: index })) continue;
       throw damaged(this.#path, `entry ${index} is stored under index ${row.idx}`);
     }
@@ -179,20 +187,21 @@ export class LogReader {
    * Finds the end of the log, beyond the damage. An intact last row gives the index and term. A
    * corrupted one still gives the index, provided that every entry has a row.
    */
-  #findEnd(): EntryId {
-    const lastIntact = this.#last.index;
+  #findOriginalEnd(): EntryId {
+    const lastIntactIndex = this.#lastIntactEntry.index;
     const count = this.#database
       .prepare<[LogIndex], number>("SELECT count(*) FROM log WHERE idx > ?")
       .pluck()
-      .get(lastIntact);
+      .get(lastIntactIndex);
     const row = this.#lastRow();
-    if (row === undefined || row.idx - lastIntact !== count) {
-      throw damaged(this.#path, `entries are missing after entry ${lastIntact}`);
+    if (row === undefined || row.idx - lastIntactIndex !== count) {
+      throw damaged(this.#path, `entries are missing after entry ${lastIntactIndex}`);
     }
     this.#requireAllCommittedEntries(row.idx);
     const { currentTerm } = this.#context.hardState;
-    const isTrusted = isIntact(row) && row.term >= this.#last.term && row.term <= currentTerm;
-    return { index: row.idx, term: isTrusted ? row.term : currentTerm };
+    const isTermTrusted =
+      isIntact(row) && row.term >= this.#lastIntactEntry.term && row.term <= currentTerm;
+    return { index: row.idx, term: isTermTrusted ? row.term : currentTerm };
   }
 
   #lastRow(): LogRow | undefined {
@@ -205,11 +214,11 @@ export class LogReader {
 
   #requireAllCommittedEntries(index: LogIndex): void {
     const { hardState, snapshot } = this.#context;
-    const needed = Math.max(hardState.commitIndex, snapshot.lastIncludedIndex);
-    if (index >= needed) return;
+    const lastCommittedIndex = Math.max(hardState.commitIndex, snapshot.lastIncludedIndex);
+    if (index >= lastCommittedIndex) return;
     throw damaged(
       this.#path,
-      `entries up to ${needed} were committed, but the log ends at ${index}`,
+      `entries up to ${lastCommittedIndex} were committed, but the log ends at ${index}`,
     );
   }
 

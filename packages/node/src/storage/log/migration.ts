@@ -7,7 +7,7 @@ import { logBoundsValues, metaValues, snapshotValues } from "./rows.ts";
 import { FORMAT_2_TABLES, FORMAT_FIRST_RELEASE, FORMAT_NEWEST } from "../contracts/schema.ts";
 import { damaged, StorageError } from "../failures/storage-error.ts";
 
-interface MetaOfFormat1 {
+interface Format1MetaRow {
   readonly clusterId: string;
   readonly nodeId: string;
   readonly incarnation: string;
@@ -16,7 +16,7 @@ interface MetaOfFormat1 {
   readonly openCount: number;
 }
 
-interface SnapshotOfFormat1 {
+interface Format1SnapshotRow {
   readonly lastIncludedIndex: number;
   readonly lastIncludedTerm: number;
   readonly configuration: string;
@@ -46,12 +46,12 @@ export function migrate(database: Database, path: string): void {
   }
   if (format >= FORMAT_FIRST_RELEASE) return;
   if (format !== 1) throw damaged(path, `format version ${format} does not exist`);
-  database.transaction(() => fromFormat1(database, path))();
+  database.transaction(() => migrateFromFormat1(database, path))();
 }
 
-function fromFormat1(database: Database, path: string): void {
-  const meta = database.prepare<[], MetaOfFormat1>("SELECT * FROM meta").get();
-  const snapshots = database.prepare<[], SnapshotOfFormat1>("SELECT * FROM snapshot").all();
+function migrateFromFormat1(database: Database, path: string): void {
+  const meta = database.prepare<[], Format1MetaRow>("SELECT * FROM meta").get();
+  const snapshots = database.prepare<[], Format1SnapshotRow>("SELECT * FROM snapshot").all();
   const [snapshot] = snapshots;
   if (meta === undefined || snapshot === undefined || snapshots.length > 1) {
     throw damaged(path, `table snapshot has ${snapshots.length} rows instead of one`);
@@ -77,9 +77,16 @@ function fromFormat1(database: Database, path: string): void {
     createdAt,
     bootNumber: meta.openCount,
   };
-  const point = { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex: 0 };
+  const snapshotPoint = {
+    lastIncludedIndex,
+    lastIncludedTerm,
+    configuration,
+    configurationIndex: 0,
+  };
   database.prepare("INSERT INTO meta VALUES (1, ?, ?, ?, ?, ?, ?, ?)").run(metaValues(identity));
-  database.prepare("INSERT INTO snapshot VALUES (1, ?, ?, ?, ?, ?)").run(snapshotValues(point));
+  database
+    .prepare("INSERT INTO snapshot VALUES (1, ?, ?, ?, ?, ?)")
+    .run(snapshotValues(snapshotPoint));
   database
     .prepare("INSERT INTO log_bounds VALUES (1, ?, ?, ?, ?, ?)")
     .run(logBoundsValues({ index: 0, term: 0 }, null));

@@ -16,18 +16,18 @@ import { APPLICATION_ID, PAGE_BYTES, SCHEMA } from "../contracts/schema.ts";
 import type { DirectoryContents } from "../contracts/thread-messages.ts";
 
 /** The contents of every table except the log. */
-export type NewContents = Omit<DirectoryContents, "warning">;
+export type NewDatabaseContents = Omit<DirectoryContents, "warning">;
 
 /**
  * Creates a database file, either for a new data directory or to salvage the intact part of a
  * damaged database. On return the file's contents are durable, but its parent directory has not
- * been synced. `writeLog` supplies the Raft log: it must call `onEntries` with each chunk, in the
+ * been synced. `supplyLog` supplies the Raft log: it must call `onEntries` with each chunk, in the
  * format of `encodeEntries`.
  */
 export function writeNewDatabase(
   path: string,
-  contents: NewContents,
-  writeLog: (onEntries: (records: Uint8Array) => void) => void,
+  contents: NewDatabaseContents,
+  supplyLog: (onEntries: (records: Uint8Array) => void) => void,
 ): void {
   // Create the file first with mode 0600, because SQLite would make it readable by everyone. The
   // WAL file takes the mode of the database.
@@ -45,7 +45,7 @@ export function writeNewDatabase(
     database.transaction(() => {
       insertRows(database, contents);
       const insertEntry = database.prepare("INSERT INTO log VALUES (?, ?, ?, ?, ?)");
-      writeLog((records) => {
+      supplyLog((records) => {
         for (const entry of decodeEntries(records)) {
           const { index, term, kind, data } = entry;
           insertEntry.run(index, term, kind, data, entryChecksum(entry));
@@ -61,7 +61,7 @@ export function writeNewDatabase(
   fs.closeSync(descriptor);
 }
 
-function insertRows(database: Database, contents: NewContents): void {
+function insertRows(database: Database, contents: NewDatabaseContents): void {
   const insert = (table: string, values: readonly (string | number | null)[]): void => {
     const placeholders = values.map(() => "?").join(", ");
     database.prepare(`INSERT INTO ${table} VALUES (${placeholders})`).run(values);

@@ -28,12 +28,12 @@ const DAMAGED_SUFFIX = ".damaged";
  * SQLite's page cache can be small, because the log is only appended to, and is read just once, at
  * startup.
  */
-const CACHE_KIBIBYTES = 4096;
+const PAGE_CACHE_KIBIBYTES = 4096;
 
 /** Opens the write-ahead log at `path`. */
 export type OpenWal = (path: string) => WalFile;
 
-interface Repair {
+interface RepairReport {
   warning: string | null;
 }
 
@@ -43,9 +43,9 @@ interface OpenedDatabase {
 }
 
 /**
- * Locks the database, streams its log to `listener` (see {@link DatabaseLoader.contents}), and prepares
- * it for writes. Everything read is durable on return: after a crash it may have been only in the
- * page cache, and the node is about to act on it.
+ * Locks the database, streams its log to `listener` (see {@link DatabaseLoader.readContents}), and
+ * prepares it for writes. Everything read is durable on return: after a crash it may have been only
+ * in the page cache, and the node is about to act on it.
  *
  * A damaged log is permanently truncated before the damage. If the disk is full, unfinished
  * snapshots are deleted to free space. In both cases the log is read a second time, and `onAgain`
@@ -60,25 +60,25 @@ export function openLogDatabase(
   openWal: OpenWal = (walPath) => new WalFile(walPath),
 ): OpenedDatabase {
   // Shared by both attempts, so that a repair is reported even if the attempt that made it fails.
-  const repair: Repair = { warning: null };
+  const repair: RepairReport = { warning: null };
   try {
-    return openOnce(options, listener, repair, openWal);
+    return openAndRepair(options, listener, repair, openWal);
   } catch (error) {
     if (errorCode(error) !== "full" || isSyncFailure(error)) throw error;
   }
   listener.onAgain();
   // This callback runs with the database's lock held, so no other process is writing the unfinished
   // snapshots.
-  return openOnce(options, listener, repair, (walPath) => {
+  return openAndRepair(options, listener, repair, (walPath) => {
     removeUnfinishedSnapshots(join(dirname(walPath), SNAPSHOTS_FOLDER));
     return openWal(walPath);
   });
 }
 
-function openOnce(
+function openAndRepair(
   options: StorageThreadOptions,
   listener: LoadListener & { onAgain(): void },
-  repair: Repair,
+  repair: RepairReport,
   openWal: OpenWal,
 ): OpenedDatabase {
   const path = options.databasePath;
@@ -125,12 +125,12 @@ function connect(path: string): Database {
     database.pragma("checkpoint_fullfsync = ON");
     database.pragma("cell_size_check = ON");
     database.pragma("temp_store = MEMORY");
-    database.pragma(`cache_size = -${CACHE_KIBIBYTES}`);
+    database.pragma(`cache_size = -${PAGE_CACHE_KIBIBYTES}`);
     const journalMode = database.pragma("journal_mode = WAL", { simple: true });
     assert(journalMode === "wal", `journal_mode is ${String(journalMode)} in SQLite`);
     return database;
   } catch (error) {
-    closeUnverified(database, path, error);
+    closePreservingWal(database, path, error);
     throw error;
   }
 }
@@ -182,8 +182,8 @@ function connectAndLoad(
   connection.exec("BEGIN");
   migrate(connection, path);
   loader.checkSchema();
-  const identity = loader.identity(options.expect);
-  const { contents, lastIndex } = loader.contents(identity, listener);
+  const identity = loader.readIdentity(options.expect);
+  const { contents, lastIndex } = loader.readContents(identity, listener);
   // A damaged database is never modified: its intact contents are copied to a new one.
   connection.exec(contents.warning === null ? "COMMIT" : "ROLLBACK");
   return { connection, wal, contents, lastIndex };
@@ -220,7 +220,10 @@ function replaceDamaged({ connection, contents, lastIndex }: LoadedDatabase, pat
   writeNewDatabase(temporaryPath, contents, (onEntries) => {
     if (lastIndex === contents.beforeFirst.index) return;
     const rereadLog = new LogReader(connection, path, contents, onEntries).read();
-    assert(rereadLog.last.index === lastIndex, `the log ends at ${rereadLog.last.index} now`);
+    assert(
+      rereadLog.lastIntactEntry.index === lastIndex,
+      `the log ends at ${rereadLog.lastIntactEntry.index} now`,
+    );
   });
   // The new database must not inherit the write-ahead log, so checkpoint and delete it.
   const journalMode = connection.pragma("journal_mode = DELETE", { simple: true });
@@ -260,7 +263,7 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
     damage = wal.findDamage(countFrames(prepareFramesQuery(connection)));
     if (damage === null) return wal;
   } catch (error) {
-    closeUnverified(connection, path, error);
+    closePreservingWal(connection, path, error);
     wal?.close();
     throw error;
   }
@@ -277,7 +280,7 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
  * The log stays at that path if this process dies in between, or if another start has created a new
  * log meanwhile. The database then cannot be opened, which is safer than losing the log's contents.
  */
-function closeUnverified(connection: Database, path: string, error: unknown): void {
+function closePreservingWal(connection: Database, path: string, error: unknown): void {
   const walPath = `${path}-wal`;
   const keptPath = damagedWalPath(path);
   const mustPreserveWal = !isLocked(error) && fs.existsSync(walPath) && !fs.existsSync(keptPath);

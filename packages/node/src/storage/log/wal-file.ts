@@ -17,9 +17,9 @@ const HEADER_SALTS_OFFSET = 16;
 const HEADER_CHECKSUMS_OFFSET = 24;
 /** Page number, commit marker, two salts, two checksums: 32 bits each. */
 const FRAME_HEADER_BYTES = 24;
-const COMMIT_OFFSET = 4;
-const SALTS_OFFSET = 8;
-const CHECKSUMS_OFFSET = 16;
+const FRAME_COMMIT_MARKER_OFFSET = 4;
+const FRAME_SALTS_OFFSET = 8;
+const FRAME_CHECKSUMS_OFFSET = 16;
 /** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
 /**
@@ -66,23 +66,25 @@ export class WalFile {
    * Checks whether the file at `path` was deleted or replaced while open. Returns a description of
    * what happened, or null if it is still this file.
    */
-  findLoss(path: string): string | null {
+  checkDeletedOrReplaced(path: string): string | null {
     return findLoss(path, this.#descriptor);
   }
 
   /**
-   * The log's cumulative checksum after its first `frames` frames. Returns null if one of the
-   * frames numbered `from` to `frames - 1` is missing.
+   * The log's cumulative checksum after its first `frameCount` frames. Returns null if one of the
+   * frames numbered `firstCheckedFrame` to `frames - 1` is missing.
    */
-  checksumAfter(frames: number, from: number = frames - 1): string | null {
+  checksumAfter(frameCount: number, firstCheckedFrame: number = frameCount - 1): string | null {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null || !isValidHeader(header)) return null;
-    let last: DataView | null = null;
-    for (let frame = from; frame < frames; frame += 1) {
-      last = this.#read(positionOf(frame, header), FRAME_HEADER_BYTES);
-      if (last === null || !belongsToLog(last, header)) return null;
+    let lastFrameHeader: DataView | null = null;
+    for (let frame = firstCheckedFrame; frame < frameCount; frame += 1) {
+      lastFrameHeader = this.#read(positionOf(frame, header), FRAME_HEADER_BYTES);
+      if (lastFrameHeader === null || !belongsToLog(lastFrameHeader, header)) return null;
     }
-    return last === null ? null : checksumsAt(last, CHECKSUMS_OFFSET).join();
+    return lastFrameHeader === null
+      ? null
+      : checksumsAt(lastFrameHeader, FRAME_CHECKSUMS_OFFSET).join();
   }
 
   /** Makes everything committed before this call durable. */
@@ -125,7 +127,7 @@ export class WalFile {
       // A header of zeros with data after it means damage. A crash cannot cause that, because the
       // disk is updated in this order: the old contents are removed, then the header is written,
       // then the frames.
-      return this.#isEmpty() ? null : "the header of the write-ahead log is missing";
+      return this.#isAllZeros() ? null : "the header of the write-ahead log is missing";
     }
     if (!isValidHeader(header)) return "the header of the write-ahead log has a wrong checksum";
     let isPastLostCommit = false;
@@ -138,8 +140,8 @@ export class WalFile {
         return `frame ${validFrames + 1} of the write-ahead log is corrupted, and later transactions follow it`;
       }
       isPastLostCommit =
-        frameHeader.getUint32(COMMIT_OFFSET) !== 0 &&
-        (!isSplitAcrossSectors(position) || this.#isComplete(position, header));
+        frameHeader.getUint32(FRAME_COMMIT_MARKER_OFFSET) !== 0 &&
+        (!isSplitAcrossSectors(position) || this.#isFrameComplete(position, header));
     }
   }
 
@@ -150,49 +152,59 @@ export class WalFile {
    * So two starting values are tried: the checksum stored in the previous frame, and the same
    * checksum recomputed from the frame before that.
    */
-  #isComplete(position: number, header: DataView): boolean {
+  #isFrameComplete(position: number, header: DataView): boolean {
     const frameBytes = frameBytesOf(header);
-    const first = this.#read(position - 2 * frameBytes, frameBytes);
-    const second = this.#read(position - frameBytes, frameBytes);
-    const third = this.#read(position, frameBytes);
-    if (first === null || second === null || third === null) return false;
+    const frameBeforePrevious = this.#read(position - 2 * frameBytes, frameBytes);
+    const previousFrame = this.#read(position - frameBytes, frameBytes);
+    const frame = this.#read(position, frameBytes);
+    if (frameBeforePrevious === null || previousFrame === null || frame === null) return false;
     const isLittleEndian = header.getUint32(0) === MAGIC_LITTLE_ENDIAN;
-    const expected = checksumsAt(third, CHECKSUMS_OFFSET);
+    const expected = checksumsAt(frame, FRAME_CHECKSUMS_OFFSET);
     return [
-      checksumsAt(second, CHECKSUMS_OFFSET),
-      checksumFrame(checksumsAt(first, CHECKSUMS_OFFSET), second, isLittleEndian),
-    ].some((before) => areEqual(checksumFrame(before, third, isLittleEndian), expected));
+      checksumsAt(previousFrame, FRAME_CHECKSUMS_OFFSET),
+      checksumFrame(
+        checksumsAt(frameBeforePrevious, FRAME_CHECKSUMS_OFFSET),
+        previousFrame,
+        isLittleEndian,
+      ),
+    ].some((before) => areEqual(checksumFrame(before, frame, isLittleEndian), expected));
   }
 
   /**
-   * Keeps the first `frames` frames, and durably erases the later ones, which a rolled-back
+   * Keeps the first `frameCount` frames, and durably erases the later ones, which a rolled-back
    * transaction wrote. Otherwise a shorter transaction could overwrite only some of them. If a
    * crash tore that transaction, {@link findDamage} would take the leftover frames as proof that it
    * had been durable.
    * On a copy-on-write file system, erasing can fail for lack of space. It is safe to call this
    * again.
    */
-  eraseAfter(frames: number): void {
+  eraseAfter(frameCount: number): void {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null || isZero(header)) return;
-    if (frames === 0) {
+    if (frameCount === 0) {
       // With no frame to keep, clear the whole file. Its header may still belong to the previous
       // log, all of whose frames have been checkpointed.
       this.#clear();
       return;
     }
-    let end = frames;
+    let end = frameCount;
     for (; ; end += 1) {
       const frameHeader = this.#read(positionOf(end, header), FRAME_HEADER_BYTES);
       if (frameHeader === null || !belongsToLog(frameHeader, header)) break;
     }
     const zeros = new Uint8Array(FRAME_HEADER_BYTES);
-    // Erase from the end. If this fails midway, the remaining frames still start at `frames`, where
-    // the next call looks for them.
-    for (let frame = end - 1; frame >= frames; frame -= 1) {
+    // Erase from the end. If this fails midway, the remaining frames still start at `frameCount`,
+    // where the next call looks for them.
+    for (let frame = end - 1; frame >= frameCount; frame -= 1) {
       const position = positionOf(frame, header);
-      for (let done = 0; done < zeros.length;) {
-        done += fs.writeSync(this.#descriptor, zeros, done, zeros.length - done, position + done);
+      for (let writtenBytes = 0; writtenBytes < zeros.length;) {
+        writtenBytes += fs.writeSync(
+          this.#descriptor,
+          zeros,
+          writtenBytes,
+          zeros.length - writtenBytes,
+          position + writtenBytes,
+        );
       }
     }
     this.sync();
@@ -209,7 +221,7 @@ export class WalFile {
     this.prefill(false);
   }
 
-  #isEmpty(): boolean {
+  #isAllZeros(): boolean {
     const bytes = Buffer.alloc(PREFILL_STEP_BYTES);
     const zeros = Buffer.alloc(PREFILL_STEP_BYTES);
     for (let position = 0; ; position += bytes.length) {
@@ -249,8 +261,9 @@ function isZero(view: DataView): boolean {
  */
 function belongsToLog(frameHeader: DataView, header: DataView): boolean {
   return [0, 4].some(
-    (salt) =>
-      frameHeader.getUint32(SALTS_OFFSET + salt) === header.getUint32(HEADER_SALTS_OFFSET + salt),
+    (saltOffset) =>
+      frameHeader.getUint32(FRAME_SALTS_OFFSET + saltOffset) ===
+      header.getUint32(HEADER_SALTS_OFFSET + saltOffset),
   );
 }
 
@@ -259,7 +272,7 @@ function belongsToLog(frameHeader: DataView, header: DataView): boolean {
  * A crash can then leave an earlier log's commit marker in front of this log's salts.
  */
 function isSplitAcrossSectors(position: number): boolean {
-  return (position + SALTS_OFFSET) % SECTOR_BYTES === 0;
+  return (position + FRAME_SALTS_OFFSET) % SECTOR_BYTES === 0;
 }
 
 function isValidHeader(header: DataView): boolean {
@@ -277,7 +290,7 @@ function checksumsAt(view: DataView, offset: number): Checksums {
   return [view.getUint32(offset), view.getUint32(offset + 4)];
 }
 
-interface Words {
+interface WordRange {
   readonly view: DataView;
   readonly start: number;
   readonly end: number;
@@ -287,7 +300,7 @@ interface Words {
 /** Extends `checksums` over `words`. */
 function checksumWords(
   checksums: Checksums,
-  { view, start, end, isLittleEndian }: Words,
+  { view, start, end, isLittleEndian }: WordRange,
 ): Checksums {
   let [first, second] = checksums;
   for (let offset = start; offset < end; offset += 8) {
@@ -299,9 +312,14 @@ function checksumWords(
 
 /** Extends the checksums over a frame: its page number and commit marker, then the page. */
 function checksumFrame(before: Checksums, view: DataView, isLittleEndian: boolean): Checksums {
-  const first = checksumWords(before, { view, start: 0, end: SALTS_OFFSET, isLittleEndian });
+  const afterFrameHeader = checksumWords(before, {
+    view,
+    start: 0,
+    end: FRAME_SALTS_OFFSET,
+    isLittleEndian,
+  });
   const page = { view, start: FRAME_HEADER_BYTES, end: view.byteLength, isLittleEndian };
-  return checksumWords(first, page);
+  return checksumWords(afterFrameHeader, page);
 }
 
 function areEqual(one: Checksums, other: Checksums): boolean {

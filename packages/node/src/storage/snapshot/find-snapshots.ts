@@ -26,7 +26,7 @@ export async function openSnapshot(
   onContent: (chunk: Uint8Array) => boolean = () => true,
 ): Promise<StoredSnapshot | null> {
   try {
-    return await openCurrent(folder, point, onContent);
+    return await openAndVerify(folder, point, onContent);
   } catch (error) {
     throw fromSystemError(folder, "reading its snapshot", error);
   }
@@ -38,7 +38,7 @@ export async function openSnapshot(
  * one, so that its transfer can resume. The directory must be locked and verified.
  * @throws StorageError `io`.
  */
-export async function findSnapshots(
+export async function findAndPruneSnapshots(
   folder: string,
   point: SnapshotPoint,
   current: StoredSnapshot | null,
@@ -54,7 +54,7 @@ export async function findSnapshots(
       partialFile ??= name.endsWith(".part") ? await openPartialFile(path, point) : null;
       if (partialFile?.path !== path) await fs.rm(path, { force: true });
     }
-    return { current, part: partialFile };
+    return { current, partialFile: partialFile };
   } catch (error) {
     throw fromSystemError(folder, "reading its snapshots", error);
   }
@@ -81,7 +81,7 @@ async function namesIn(folder: string): Promise<string[]> {
   }
 }
 
-async function openCurrent(
+async function openAndVerify(
   folder: string,
   point: SnapshotPosition,
   onContent: (chunk: Uint8Array) => boolean,
@@ -104,7 +104,7 @@ async function openCurrent(
     await handle.close();
     throw damaged(path, "its header or content failed verification");
   }
-  return { ...header, handle, readers: 0, isReplaced: false, mtimeMs, loss: null };
+  return { ...header, handle, readerCount: 0, isReplaced: false, mtimeMs, lossReason: null };
 }
 
 /** Returns null if the file has nothing to resume. */
@@ -122,7 +122,14 @@ async function openPartialFile(path: string, point: SnapshotPoint): Promise<Part
     await handle.close();
     return null;
   }
-  return { ...header, path, handle, storedBytes, tail: Promise.resolve(), isDropped: false };
+  return {
+    ...header,
+    path,
+    handle,
+    storedBytes,
+    lastOperation: Promise.resolve(),
+    isDropped: false,
+  };
 }
 
 async function openExisting(path: string): Promise<FileHandle | null> {

@@ -8,10 +8,10 @@ import { errorCode } from "../failures/storage-error.ts";
  * This many bytes at the start of a file are written through the page cache, and the rest with
  * `O_DIRECT`. A small snapshot does no harm in the cache.
  */
-export const CACHED_BYTES: number = 8 * 1024 * 1024;
+export const PAGE_CACHED_PREFIX_BYTES: number = 8 * 1024 * 1024;
 
 /** Size of one direct write. An fsync of the Raft log may have to wait for such a write to finish. */
-export const BLOCK_BYTES: number = 512 * 1024;
+export const DIRECT_BLOCK_BYTES: number = 512 * 1024;
 
 /** Memory alignment of a block for `O_DIRECT` (open(2)). No sector or page is larger. */
 const ALIGNMENT_BYTES = 64 * 1024;
@@ -54,14 +54,17 @@ export class SnapshotAppender {
 
   /** The last bytes may stay buffered until {@link end}. */
   async append(bytes: Uint8Array): Promise<void> {
-    const head = bytes.subarray(0, Math.max(0, CACHED_BYTES - this.#position));
-    if (head.length > 0) await this.#writeCached(head);
-    for (let copiedBytes = head.length; copiedBytes < bytes.length;) {
-      const block = this.#block ?? (await this.#beginBlocks());
-      const part = bytes.subarray(copiedBytes, copiedBytes + BLOCK_BYTES - this.#filledBytes);
+    const cachedPart = bytes.subarray(0, Math.max(0, PAGE_CACHED_PREFIX_BYTES - this.#position));
+    if (cachedPart.length > 0) await this.#writeCached(cachedPart);
+    for (let copiedBytes = cachedPart.length; copiedBytes < bytes.length;) {
+      const block = this.#block ?? (await this.#beginDirectWrites());
+      const part = bytes.subarray(
+        copiedBytes,
+        copiedBytes + DIRECT_BLOCK_BYTES - this.#filledBytes,
+      );
       block.set(part, this.#filledBytes);
       copiedBytes += part.length;
-      this.#filledBytes = (this.#filledBytes + part.length) % BLOCK_BYTES;
+      this.#filledBytes = (this.#filledBytes + part.length) % DIRECT_BLOCK_BYTES;
       if (this.#filledBytes === 0) await this.#writeBlock(block);
     }
   }
@@ -79,8 +82,8 @@ export class SnapshotAppender {
     if (direct !== null) await this.#disk.release(direct);
   }
 
-  async #beginBlocks(): Promise<Uint8Array> {
-    this.#block = allocateAligned(BLOCK_BYTES, ALIGNMENT_BYTES);
+  async #beginDirectWrites(): Promise<Uint8Array> {
+    this.#block = allocateAligned(DIRECT_BLOCK_BYTES, ALIGNMENT_BYTES);
     this.#directHandle = await this.#disk.openDirect(this.#path);
     return this.#block;
   }

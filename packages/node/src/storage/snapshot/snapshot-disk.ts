@@ -28,7 +28,7 @@ export class SnapshotDisk {
   readonly #stopController: AbortController = new AbortController();
   #shrinkController: AbortController = new AbortController();
   /** The open files, and the bytes of content in each. */
-  readonly #handles: Map<FileHandle, number> = new Map();
+  readonly #bytesByOpenFile: Map<FileHandle, number> = new Map();
   readonly #inFlight: Set<Promise<unknown>> = new Set();
   #isFolderDurable = false;
   /** The retryable operations in flight, and the resource that each is waiting for. */
@@ -65,27 +65,29 @@ export class SnapshotDisk {
   async close(): Promise<void> {
     this.stop();
     await Promise.all(this.#inFlight);
-    await Promise.all([...this.#handles.keys()].map((handle) => this.release(handle)));
+    await Promise.all([...this.#bytesByOpenFile.keys()].map((handle) => this.release(handle)));
   }
 
   /** Takes ownership of `handle`, so that {@link close} closes it if it is still open. */
   adopt(handle: FileHandle, bytes = 0): void {
-    this.#handles.set(handle, bytes);
+    this.#bytesByOpenFile.set(handle, bytes);
   }
 
   /** Records that an open file has grown to `bytes`. */
   noteSize(handle: FileHandle, bytes: number): void {
-    if (this.#handles.has(handle)) this.#handles.set(handle, bytes);
+    if (this.#bytesByOpenFile.has(handle)) this.#bytesByOpenFile.set(handle, bytes);
   }
 
   /** The total content size of all open files. A deleted file takes space until it is closed. */
   get openBytes(): number {
-    return [...this.#handles.values()].reduce((sum, bytes) => sum + bytes, 0);
+    return [...this.#bytesByOpenFile.values()].reduce((sum, bytes) => sum + bytes, 0);
   }
 
   /** Closes a file from {@link create} or {@link adopt}, unless it is already closed. */
   async release(handle: FileHandle): Promise<void> {
-    if (this.#handles.has(handle)) await handle.close().finally(() => this.#handles.delete(handle));
+    if (this.#bytesByOpenFile.has(handle)) {
+      await handle.close().finally(() => this.#bytesByOpenFile.delete(handle));
+    }
   }
 
   /** Like {@link release}, for a file that was unlinked. Frees a large one gradually. */
@@ -123,7 +125,7 @@ export class SnapshotDisk {
     onDone: (result: Result) => void,
     onDiscarded?: OnDiscarded,
   ): void {
-    const settled = this.#settle(operation, async () => {
+    const settled = this.#runOrFailStorage(operation, async () => {
       try {
         const result = await work();
         return () => onDone(result);
@@ -209,7 +211,7 @@ export class SnapshotDisk {
     await this.#runPathOperation(() => fs.rm(path, { force: true }));
   }
 
-  async #settle<Result>(
+  async #runOrFailStorage<Result>(
     operation: string,
     work: () => Promise<Result>,
   ): Promise<{ readonly result: Result } | null> {
@@ -245,21 +247,21 @@ export class SnapshotDisk {
     work: () => Promise<Result>,
     waitsForSpace = true,
   ): Promise<Result> {
-    const waiting: { shortage: Shortage | null } = { shortage: null };
-    this.#retryableOperations.add(waiting);
+    const operation: { shortage: Shortage | null } = { shortage: null };
+    this.#retryableOperations.add(operation);
     try {
       for (;;) {
         try {
           return await work();
         } catch (error) {
-          waiting.shortage = shortageOf(errorCode(error));
-          if (waiting.shortage === null) throw error;
-          if (waiting.shortage.isOfRoom && !waitsForSpace) throw error;
+          operation.shortage = shortageOf(errorCode(error));
+          if (operation.shortage === null) throw error;
+          if (operation.shortage.isOfRoom && !waitsForSpace) throw error;
         }
         await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stopController.signal });
       }
     } finally {
-      this.#retryableOperations.delete(waiting);
+      this.#retryableOperations.delete(operation);
     }
   }
 }

@@ -13,7 +13,7 @@ export const HEADER_BYTES = 128;
 const MAGIC = "QrteSnap";
 const VERSION = 1;
 /** The header's checksum covers the bytes from this offset on. */
-const CHECKSUMMED_OFFSET = 16;
+const CHECKSUMMED_RANGE_START = 16;
 const ID_OFFSET = 41;
 const ID_HEX_DIGITS = 32;
 
@@ -23,7 +23,7 @@ const VERIFY_CHUNK_BYTES = 1024 * 1024;
  * ahead, and may all be processed in one event loop iteration. Small chunks keep that from delaying
  * requests.
  */
-export const SERVING_CHUNK_BYTES: number = 128 * 1024;
+export const BACKGROUND_VERIFY_CHUNK_BYTES: number = 128 * 1024;
 const READ_AHEAD_CHUNKS = 4;
 
 export interface SnapshotHeader {
@@ -72,7 +72,7 @@ export function encodeHeader(header: SnapshotHeader): Uint8Array {
   bytes.writeBigUInt64BE(BigInt(header.totalBytes), 32);
   bytes.writeUInt8(snapshotId.length, ID_OFFSET - 1);
   bytes.write(snapshotId, ID_OFFSET, "latin1");
-  bytes.writeUInt32BE(crc32(bytes.subarray(CHECKSUMMED_OFFSET)), 12);
+  bytes.writeUInt32BE(crc32(bytes.subarray(CHECKSUMMED_RANGE_START)), 12);
   return bytes;
 }
 
@@ -82,7 +82,7 @@ export async function readHeader(handle: FileHandle): Promise<SnapshotHeader | n
   const { bytesRead } = await handle.read(bytes, 0, HEADER_BYTES, 0);
   if (bytesRead < HEADER_BYTES || bytes.toString("latin1", 0, 8) !== MAGIC) return null;
   if (bytes.readUInt32BE(8) !== VERSION) return null;
-  if (bytes.readUInt32BE(12) !== crc32(bytes.subarray(CHECKSUMMED_OFFSET))) return null;
+  if (bytes.readUInt32BE(12) !== crc32(bytes.subarray(CHECKSUMMED_RANGE_START))) return null;
   const idEnd = ID_OFFSET + bytes.readUInt8(ID_OFFSET - 1);
   const snapshotId = bytes.toString("latin1", ID_OFFSET, idEnd);
   const lastIncludedIndex = Number(bytes.readBigUInt64BE(16));
@@ -110,7 +110,7 @@ export async function verifyContent(
   const chunkCount = Math.ceil(totalBytes / chunkBytes);
   const readChunk = (chunkIndex: number, into: Uint8Array): Promise<Uint8Array | null> => {
     const from = chunkIndex * chunkBytes;
-    const reading = readWhole(handle, HEADER_BYTES + from, into.subarray(0, totalBytes - from));
+    const reading = readExactly(handle, HEADER_BYTES + from, into.subarray(0, totalBytes - from));
     // Avoid an unhandled rejection. The loop below still gets this error, unless it has already
     // returned.
     reading.catch(() => undefined);
@@ -124,28 +124,28 @@ export async function verifyContent(
       return { into, reading: readChunk(chunkIndex, into) };
     },
   );
-  for (let next = 0; next < chunkCount; next++) {
-    const slot = readAheadSlots[next % READ_AHEAD_CHUNKS];
+  for (let chunkNumber = 0; chunkNumber < chunkCount; chunkNumber++) {
+    const slot = readAheadSlots[chunkNumber % READ_AHEAD_CHUNKS];
     const chunk = (await slot?.reading) ?? null;
     if (slot === undefined || chunk === null) return false;
     hash.add(chunk);
     if (!onContent(chunk)) return false;
-    if (next + READ_AHEAD_CHUNKS < chunkCount) {
-      slot.reading = readChunk(next + READ_AHEAD_CHUNKS, slot.into);
+    if (chunkNumber + READ_AHEAD_CHUNKS < chunkCount) {
+      slot.reading = readChunk(chunkNumber + READ_AHEAD_CHUNKS, slot.into);
     }
   }
   return hash.snapshotId() === name.snapshotId;
 }
 
 /** Fills `into`. Returns null if the file ends first. */
-async function readWhole(
+async function readExactly(
   handle: FileHandle,
   position: number,
   into: Uint8Array,
 ): Promise<Uint8Array | null> {
   for (let filled = 0; filled < into.length;) {
-    const left = into.length - filled;
-    const { bytesRead } = await handle.read(into, filled, left, position + filled);
+    const remainingBytes = into.length - filled;
+    const { bytesRead } = await handle.read(into, filled, remainingBytes, position + filled);
     if (bytesRead === 0) return null;
     filled += bytesRead;
   }

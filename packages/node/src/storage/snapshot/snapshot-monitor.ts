@@ -10,7 +10,7 @@ import type { FileSnapshotStore } from "./snapshot-store.ts";
  * The check interval while the snapshot file is lost. The node is out of service then, so the
  * repair must be noticed soon.
  */
-const REPAIR_CHECK_MS = 50;
+const CHECK_INTERVAL_WHILE_LOST_MS = 50;
 
 interface MonitorCallbacks {
   /**
@@ -27,22 +27,22 @@ interface MonitorCallbacks {
  */
 export class SnapshotMonitor {
   readonly #store: FileSnapshotStore;
-  readonly #guard: DirectoryGuard;
+  readonly #directoryGuard: DirectoryGuard;
   readonly #callbacks: MonitorCallbacks;
   /**
    * The device id (`stat.dev`) of the snapshots' folder at the previous check, or null if the
    * folder was missing.
    */
-  #device: Promise<number | null>;
+  #snapshotFolderDeviceId: Promise<number | null>;
   #isLost = false;
   /** Null once stopped. */
   #timer: NodeJS.Timeout | null = null;
 
   constructor(store: FileSnapshotStore, guard: DirectoryGuard, callbacks: MonitorCallbacks) {
     this.#store = store;
-    this.#guard = guard;
+    this.#directoryGuard = guard;
     this.#callbacks = callbacks;
-    this.#device = this.#findDevice(SNAPSHOTS_FOLDER);
+    this.#snapshotFolderDeviceId = this.#deviceIdOf(SNAPSHOTS_FOLDER);
     this.#checkLater();
   }
 
@@ -52,14 +52,14 @@ export class SnapshotMonitor {
   }
 
   #checkLater(): void {
-    const delayMs = this.#isLost ? REPAIR_CHECK_MS : FILE_CHECK_MS;
+    const delayMs = this.#isLost ? CHECK_INTERVAL_WHILE_LOST_MS : FILE_CHECK_MS;
     this.#timer = setTimeout(() => void this.#check(), delayMs).unref();
   }
 
   async #check(): Promise<void> {
-    const deviceBefore = await this.#device;
-    this.#device = this.#findDevice(SNAPSHOTS_FOLDER);
-    await this.#device;
+    const deviceBefore = await this.#snapshotFolderDeviceId;
+    this.#snapshotFolderDeviceId = this.#deviceIdOf(SNAPSHOTS_FOLDER);
+    await this.#snapshotFolderDeviceId;
     const loss = await this.#store.findLoss();
     const isUnrepairable = loss !== null && !(await this.#isRepairable(deviceBefore));
     if (this.#timer === null) return;
@@ -73,15 +73,17 @@ export class SnapshotMonitor {
   async #isRepairable(deviceBefore: number | null): Promise<boolean> {
     // A changed device id means that a volume was mounted or unmounted there. Do not write a new
     // snapshot: it would vanish as soon as somebody reverts the mount or unmount.
-    const device = await this.#findDevice(SNAPSHOTS_FOLDER);
+    const device = await this.#deviceIdOf(SNAPSHOTS_FOLDER);
     if (device !== null && deviceBefore !== null && device !== deviceBefore) return false;
     // Do not repair if the database or the whole directory is gone too: a wiped directory must stay
     // empty.
-    return (await this.#findDevice(DATABASE_FILE)) !== null && this.#guard.findLoss() === null;
+    return (
+      (await this.#deviceIdOf(DATABASE_FILE)) !== null && this.#directoryGuard.findLoss() === null
+    );
   }
 
-  async #findDevice(name: string): Promise<number | null> {
-    const stats = await stat(join(this.#guard.directory, name)).catch(() => null);
+  async #deviceIdOf(name: string): Promise<number | null> {
+    const stats = await stat(join(this.#directoryGuard.directory, name)).catch(() => null);
     return stats?.dev ?? null;
   }
 }

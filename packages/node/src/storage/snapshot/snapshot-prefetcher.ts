@@ -7,7 +7,7 @@ import type { StoredSnapshot } from "./snapshot-store.ts";
 
 interface PendingOpen {
   readonly position: SnapshotPosition;
-  readonly stored: Promise<StoredSnapshot | null>;
+  readonly snapshot: Promise<StoredSnapshot | null>;
   isWanted: boolean;
 }
 
@@ -19,7 +19,7 @@ interface PendingOpen {
 export class SnapshotPrefetcher {
   readonly #folder: string;
   readonly #listener: Pick<DirectoryListener, "onSnapshotRead" | "onSnapshotAgain">;
-  #opening: PendingOpen | null = null;
+  #pendingOpen: PendingOpen | null = null;
 
   constructor(
     folder: string,
@@ -27,8 +27,8 @@ export class SnapshotPrefetcher {
   ) {
     this.#folder = folder;
     this.#listener = listener;
-    const newest = newestIn(folder);
-    if (newest !== null) this.#opening = this.#begin(newest);
+    const newest = newestSnapshotIn(folder);
+    if (newest !== null) this.#pendingOpen = this.#startReading(newest);
   }
 
   /**
@@ -37,46 +37,46 @@ export class SnapshotPrefetcher {
    * @throws StorageError as {@link openSnapshot} does.
    */
   open(position: SnapshotPosition): Promise<StoredSnapshot | null> {
-    const opening = this.#opening;
+    const pendingOpen = this.#pendingOpen;
     const isSamePosition =
-      opening?.position.lastIncludedIndex === position.lastIncludedIndex &&
-      opening.position.lastIncludedTerm === position.lastIncludedTerm;
-    if (opening !== null && isSamePosition) return opening.stored;
-    if (opening !== null) {
+      pendingOpen?.position.lastIncludedIndex === position.lastIncludedIndex &&
+      pendingOpen.position.lastIncludedTerm === position.lastIncludedTerm;
+    if (pendingOpen !== null && isSamePosition) return pendingOpen.snapshot;
+    if (pendingOpen !== null) {
       void this.close();
       this.#listener.onSnapshotAgain();
     }
-    this.#opening = this.#begin(position);
-    return this.#opening.stored;
+    this.#pendingOpen = this.#startReading(position);
+    return this.#pendingOpen.snapshot;
   }
 
   /** Cancels the read and closes the file. */
   async close(): Promise<void> {
-    const opening = this.#opening;
-    if (opening === null) return;
-    opening.isWanted = false;
-    const stored = await opening.stored.catch(() => null);
+    const pendingOpen = this.#pendingOpen;
+    if (pendingOpen === null) return;
+    pendingOpen.isWanted = false;
+    const stored = await pendingOpen.snapshot.catch(() => null);
     await stored?.handle.close();
   }
 
-  #begin(position: SnapshotPosition): PendingOpen {
-    const opening: PendingOpen = {
+  #startReading(position: SnapshotPosition): PendingOpen {
+    const pendingOpen: PendingOpen = {
       position,
       isWanted: true,
-      stored: openSnapshot(this.#folder, position, (chunk) => {
-        if (opening.isWanted) this.#listener.onSnapshotRead(chunk);
-        return opening.isWanted;
+      snapshot: openSnapshot(this.#folder, position, (chunk) => {
+        if (pendingOpen.isWanted) this.#listener.onSnapshotRead(chunk);
+        return pendingOpen.isWanted;
       }),
     };
     // Avoid an unhandled rejection. The caller of `open` still gets this error, unless opening the
     // database fails first.
-    opening.stored.catch(() => undefined);
-    return opening;
+    pendingOpen.snapshot.catch(() => undefined);
+    return pendingOpen;
   }
 }
 
-function newestIn(folder: string): SnapshotPosition | null {
-  const positions = namesIn(folder).flatMap((name) => {
+function newestSnapshotIn(folder: string): SnapshotPosition | null {
+  const positions = listFolderOrEmpty(folder).flatMap((name) => {
     const [, index, term] = /^(\d+)-(\d+)\.snap$/u.exec(name) ?? [];
     return index === undefined
       ? []
@@ -89,7 +89,7 @@ function newestIn(folder: string): SnapshotPosition | null {
  * Lists the folder, or returns an empty list if it is missing or unreadable. Such an error is
  * reported later, when the folder is actually needed.
  */
-function namesIn(folder: string): string[] {
+function listFolderOrEmpty(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {

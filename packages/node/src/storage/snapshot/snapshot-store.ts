@@ -18,7 +18,7 @@ import type { SnapshotDisk } from "./snapshot-disk.ts";
 import {
   HEADER_BYTES,
   readHeader,
-  SERVING_CHUNK_BYTES,
+  BACKGROUND_VERIFY_CHUNK_BYTES,
   snapshotFileName,
   verifyContent,
   type SnapshotHeader,
@@ -33,7 +33,7 @@ import {
 /** A complete, durable file. It stays open until it has been replaced and has no readers. */
 export interface StoredSnapshot extends SnapshotHeader {
   readonly handle: FileHandle;
-  readers: number;
+  readerCount: number;
   isReplaced: boolean;
   /** The file's modification time when it was last known to be intact. */
   mtimeMs: number;
@@ -42,13 +42,13 @@ export interface StoredSnapshot extends SnapshotHeader {
    * load it. Null if it is not lost. Never cleared, even if the file comes back: only a newly
    * written file is known to be durable.
    */
-  loss: string | null;
+  lossReason: string | null;
 }
 
 /** The files found in the folder at startup. */
 export interface FoundSnapshots {
   readonly current: StoredSnapshot | null;
-  readonly part: PartialFile | null;
+  readonly partialFile: PartialFile | null;
 }
 
 /**
@@ -68,10 +68,10 @@ export class FileSnapshotStore implements SnapshotStore {
   constructor(disk: SnapshotDisk, found: FoundSnapshots) {
     this.#disk = disk;
     this.#current = found.current;
-    this.#partialFile = found.part;
+    this.#partialFile = found.partialFile;
     if (found.current !== null) disk.adopt(found.current.handle, found.current.totalBytes);
-    if (found.part !== null && found.part.handle !== null) {
-      disk.adopt(found.part.handle, found.part.storedBytes);
+    if (found.partialFile !== null && found.partialFile.handle !== null) {
+      disk.adopt(found.partialFile.handle, found.partialFile.storedBytes);
     }
   }
 
@@ -87,7 +87,7 @@ export class FileSnapshotStore implements SnapshotStore {
       this.#disk,
       path,
       { lastIncludedIndex, lastIncludedTerm },
-      { onFinished, onDiscarded, waitsForFolder: (this.#current?.loss ?? null) !== null },
+      { onFinished, onDiscarded, waitsForFolder: (this.#current?.lossReason ?? null) !== null },
     );
   }
 
@@ -98,7 +98,7 @@ export class FileSnapshotStore implements SnapshotStore {
   ): SnapshotReceiver {
     let partialFile = this.#partialFile;
     if (partialFile === null || !isSameSnapshot(partialFile, { name, totalBytes })) {
-      if (partialFile !== null) this.#drop(partialFile);
+      if (partialFile !== null) this.#deletePartialFile(partialFile);
       partialFile = this.#newPartialFile(name, totalBytes);
       this.#partialFile = partialFile;
     }
@@ -114,7 +114,7 @@ export class FileSnapshotStore implements SnapshotStore {
     };
     this.#receiver = new FileSnapshotReceiver(this.#disk, partialFile, onEnd, (isOutOfSpace) => {
       if (this.#partialFile === partialFile) this.#partialFile = null;
-      this.#drop(partialFile);
+      this.#deletePartialFile(partialFile);
       onDiscarded(isOutOfSpace);
     });
     return this.#receiver;
@@ -123,16 +123,16 @@ export class FileSnapshotStore implements SnapshotStore {
   /** Deletes a partly received file, unless it is still being received. */
   dropIdlePart(): void {
     if (this.#partialFile === null || this.#receiver?.isAborted === false) return;
-    this.#drop(this.#partialFile);
+    this.#deletePartialFile(this.#partialFile);
     this.#partialFile = null;
   }
 
   /** Closes the current file if it is lost. Its replacement may need the disk space that this frees. */
   releaseLost(): void {
     const current = this.#current;
-    if (current === null || current.loss === null || current.isReplaced) return;
+    if (current === null || current.lossReason === null || current.isReplaced) return;
     current.isReplaced = true;
-    this.#closeUnused(current);
+    this.#closeIfUnused(current);
   }
 
   /** The space that files other than the current snapshot take. */
@@ -149,18 +149,18 @@ export class FileSnapshotStore implements SnapshotStore {
     const { lastIncludedIndex, lastIncludedTerm } = current.name;
     const path = this.#disk.path(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
     const loss =
-      current.loss ??
+      current.lossReason ??
       (await findLossAsync(path, current.handle, HEADER_BYTES + current.totalBytes)) ??
       ((await this.#isOverwritten(current)) ? `${path} was overwritten` : null);
-    current.loss ??= loss;
-    return current === this.#current ? current.loss : this.findLoss();
+    current.lossReason ??= loss;
+    return current === this.#current ? current.lossReason : this.findLoss();
   }
 
   open(): SnapshotReader | null {
     const stored = this.#current;
     if (stored === null || stored.isReplaced) return null;
-    stored.readers += 1;
-    return new FileSnapshotReader(this.#disk, stored, () => this.#closeUnused(stored));
+    stored.readerCount += 1;
+    return new FileSnapshotReader(this.#disk, stored, () => this.#closeIfUnused(stored));
   }
 
   /** Whether a complete, durable file for `point` is ready to be switched to. */
@@ -183,7 +183,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const partialFile = this.#partialFile;
     if (partialFile === null || partialFile.name.lastIncludedIndex > lastIncludedIndex) return;
     this.#partialFile = null;
-    this.#drop(partialFile);
+    this.#deletePartialFile(partialFile);
   }
 
   /** Closes the files. No callback runs afterwards. */
@@ -202,7 +202,9 @@ export class FileSnapshotStore implements SnapshotStore {
       if (mtimeMs === stored.mtimeMs) return false;
       const header = await readHeader(handle);
       if (header === null || !isSameSnapshot(header, stored)) return true;
-      if (!(await verifyContent(handle, stored, () => true, SERVING_CHUNK_BYTES))) return true;
+      if (!(await verifyContent(handle, stored, () => true, BACKGROUND_VERIFY_CHUNK_BYTES))) {
+        return true;
+      }
       stored.mtimeMs = mtimeMs;
     } catch {
       // The file may have been closed meanwhile. If not, the next check tries again.
@@ -218,8 +220,16 @@ export class FileSnapshotStore implements SnapshotStore {
 
   #newPartialFile(name: SnapshotName, totalBytes: number): PartialFile {
     const path = this.#partialFilePath(name.lastIncludedIndex, name.lastIncludedTerm);
-    const tail = Promise.resolve();
-    return { name, totalBytes, path, handle: null, storedBytes: 0, tail, isDropped: false };
+    const lastOperation = Promise.resolve();
+    return {
+      name,
+      totalBytes,
+      path,
+      handle: null,
+      storedBytes: 0,
+      lastOperation,
+      isDropped: false,
+    };
   }
 
   /** Gives a fully written and synced file its final name. */
@@ -230,7 +240,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const current = this.#current;
     const currentIndex = current?.name.lastIncludedIndex ?? -1;
     const isRepair =
-      current !== null && current.loss !== null && name.lastIncludedIndex === currentIndex;
+      current !== null && current.lossReason !== null && name.lastIncludedIndex === currentIndex;
     if (name.lastIncludedIndex <= currentIndex && !isRepair) {
       // The current snapshot is at least as new, so nothing will switch to this one.
       await this.#disk.release(handle);
@@ -238,12 +248,20 @@ export class FileSnapshotStore implements SnapshotStore {
       return;
     }
     await this.#disk.publish(path, this.#disk.path(fileName));
-    const stored = { name, totalBytes, handle, readers: 0, isReplaced: false, mtimeMs, loss: null };
+    const stored = {
+      name,
+      totalBytes,
+      handle,
+      readerCount: 0,
+      isReplaced: false,
+      mtimeMs,
+      lossReason: null,
+    };
     if (isRepair && current === this.#current) {
       // The database already names this file, so no switch follows.
       this.#current = stored;
       current.isReplaced = true;
-      this.#closeUnused(current);
+      this.#closeIfUnused(current);
       return;
     }
     const previousFile = this.#finishedFiles.get(fileName);
@@ -259,20 +277,20 @@ export class FileSnapshotStore implements SnapshotStore {
     const path = this.#disk.path(fileName);
     const onRemoved = (): void => {
       stored.isReplaced = true;
-      this.#closeUnused(stored);
+      this.#closeIfUnused(stored);
     };
     this.#disk.run("removing a snapshot", () => this.#disk.remove(path), onRemoved);
   }
 
-  #closeUnused(stored: StoredSnapshot): void {
-    if (!stored.isReplaced || stored.readers > 0) return;
+  #closeIfUnused(stored: StoredSnapshot): void {
+    if (!stored.isReplaced || stored.readerCount > 0) return;
     this.#disk.run("closing a snapshot", () => this.#disk.releaseRemoved(stored.handle), noop);
   }
 
-  #drop(partialFile: PartialFile): void {
+  #deletePartialFile(partialFile: PartialFile): void {
     partialFile.isDropped = true;
     const remove = async (): Promise<void> => {
-      await partialFile.tail;
+      await partialFile.lastOperation;
       if (partialFile.handle !== null) await this.#disk.release(partialFile.handle);
       await this.#disk.remove(partialFile.path);
     };
@@ -287,7 +305,7 @@ class FileSnapshotReader implements SnapshotReader {
   readonly #stored: StoredSnapshot;
   readonly #onClosed: () => void;
   #isClosed = false;
-  #reading: Promise<unknown> = Promise.resolve();
+  #lastRead: Promise<unknown> = Promise.resolve();
 
   constructor(disk: SnapshotDisk, stored: StoredSnapshot, onClosed: () => void) {
     this.name = stored.name;
@@ -311,7 +329,7 @@ class FileSnapshotReader implements SnapshotReader {
       return chunk;
     };
     const reading = fill();
-    this.#reading = reading.then(noop, noop);
+    this.#lastRead = reading.then(noop, noop);
     this.#disk.run(
       "reading a snapshot",
       () => reading,
@@ -325,8 +343,8 @@ class FileSnapshotReader implements SnapshotReader {
     if (this.#isClosed) return;
     this.#isClosed = true;
     // A read in flight needs the file until it completes.
-    void this.#reading.then(() => {
-      this.#stored.readers -= 1;
+    void this.#lastRead.then(() => {
+      this.#stored.readerCount -= 1;
       this.#onClosed();
     });
   }

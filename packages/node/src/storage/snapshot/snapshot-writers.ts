@@ -13,7 +13,7 @@ import {
   ContentHash,
   encodeHeader,
   HEADER_BYTES,
-  SERVING_CHUNK_BYTES,
+  BACKGROUND_VERIFY_CHUNK_BYTES,
   verifyContent,
   type SnapshotHeader,
 } from "./snapshot-file.ts";
@@ -22,7 +22,7 @@ import {
  * A snapshot file is synced each time this many bytes have been written. This keeps each sync
  * short, which matters because the Raft log's syncs must wait for it.
  */
-const SYNC_BYTES = 2 * 1024 * 1024;
+const SYNC_INTERVAL_BYTES = 2 * 1024 * 1024;
 
 /** A partly received file. It is kept when its receiver aborts, so that the transfer can resume. */
 export interface PartialFile extends SnapshotHeader {
@@ -32,7 +32,7 @@ export interface PartialFile extends SnapshotHeader {
   /** Bytes of content written so far. */
   storedBytes: number;
   /** Settles when the last operation started on the file has finished. */
-  tail: Promise<void>;
+  lastOperation: Promise<void>;
   /** The file is being deleted, and accepts no more writes. */
   isDropped: boolean;
 }
@@ -47,7 +47,7 @@ interface WriterOptions {
 export class FileSnapshotWriter implements SnapshotWriter {
   readonly #disk: SnapshotDisk;
   readonly #path: string;
-  readonly #point: Omit<SnapshotName, "snapshotId">;
+  readonly #lastIncluded: Omit<SnapshotName, "snapshotId">;
   readonly #options: WriterOptions;
   readonly #hash: ContentHash = new ContentHash();
   readonly #handle: Promise<FileHandle>;
@@ -58,24 +58,24 @@ export class FileSnapshotWriter implements SnapshotWriter {
   #isAborted = false;
   #isFinished = false;
   #lastOperation: Promise<void> = Promise.resolve();
-  readonly #isWanted = (): boolean => !this.#isAborted && !this.#disk.isStopped;
+  readonly #shouldContinue = (): boolean => !this.#isAborted && !this.#disk.isStopped;
 
   constructor(
     disk: SnapshotDisk,
     path: string,
-    point: Omit<SnapshotName, "snapshotId">,
+    lastIncluded: Omit<SnapshotName, "snapshotId">,
     options: WriterOptions,
   ) {
     this.#disk = disk;
     this.#path = path;
-    this.#point = point;
+    this.#lastIncluded = lastIncluded;
     this.#options = options;
     this.#handle = disk.create(path, options.waitsForFolder);
     disk.run("creating a snapshot file", () => this.#handle, noop);
   }
 
   get name(): SnapshotName {
-    return { ...this.#point, snapshotId: this.#snapshotId };
+    return { ...this.#lastIncluded, snapshotId: this.#snapshotId };
   }
 
   write(chunk: Uint8Array, done: () => void): void {
@@ -87,7 +87,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
       this.#totalBytes += chunk.length;
       this.#disk.noteSize(handle, this.#totalBytes);
       this.#unsyncedBytes += chunk.length;
-      if (this.#unsyncedBytes < SYNC_BYTES) return;
+      if (this.#unsyncedBytes < SYNC_INTERVAL_BYTES) return;
       this.#unsyncedBytes = 0;
       await handle.datasync();
     };
@@ -102,7 +102,8 @@ export class FileSnapshotWriter implements SnapshotWriter {
       const header = { name: this.name, totalBytes: this.#totalBytes };
       await this.#disk.write(handle, encodeHeader(header), 0);
       await handle.datasync();
-      const isUsable = check?.finish(await readBack(handle, header, check, this.#isWanted)) ?? true;
+      const isUsable =
+        check?.finish(await readBackAndVerify(handle, header, check, this.#shouldContinue)) ?? true;
       if (this.#isAborted || !isUsable) return;
       await this.#options.onFinished(header, handle);
       this.#isFinished = true;
@@ -148,7 +149,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   readonly #onEnd: (partialFile: PartialFile, isValid: boolean) => Promise<void>;
   #unsyncedBytes = 0;
   #isAborted = false;
-  #isTooLong = false;
+  #exceedsDeclaredSize = false;
   readonly #onDiscarded: OnDiscarded;
 
   constructor(
@@ -178,12 +179,14 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   write(chunk: Uint8Array, done: () => void): void {
     const partialFile = this.#partialFile;
     const append = async (): Promise<void> => {
-      if (partialFile.storedBytes + chunk.length > partialFile.totalBytes) this.#isTooLong = true;
-      if (this.#isTooLong || this.#isAborted || partialFile.isDropped) return;
+      if (partialFile.storedBytes + chunk.length > partialFile.totalBytes) {
+        this.#exceedsDeclaredSize = true;
+      }
+      if (this.#exceedsDeclaredSize || this.#isAborted || partialFile.isDropped) return;
       const handle = await this.#open();
       await this.#disk.write(handle, chunk, HEADER_BYTES + partialFile.storedBytes);
       this.#unsyncedBytes += chunk.length;
-      if (this.#unsyncedBytes >= SYNC_BYTES) {
+      if (this.#unsyncedBytes >= SYNC_INTERVAL_BYTES) {
         this.#unsyncedBytes = 0;
         await handle.datasync();
       }
@@ -201,9 +204,11 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
       if (partialFile.isDropped) return false;
       const handle = await this.#open();
       await handle.datasync();
-      const isWanted = (): boolean => !this.#disk.isStopped;
-      const isIntact = !this.#isTooLong && (await readBack(handle, partialFile, check, isWanted));
-      if (!isWanted()) return false;
+      const shouldContinue = (): boolean => !this.#disk.isStopped;
+      const isIntact =
+        !this.#exceedsDeclaredSize &&
+        (await readBackAndVerify(handle, partialFile, check, shouldContinue));
+      if (!shouldContinue()) return false;
       const isValid = isIntact && (check?.finish(true) ?? true);
       if (!this.#isAborted && !partialFile.isDropped) await this.#onEnd(partialFile, isValid);
       return isValid;
@@ -231,9 +236,9 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
     work: () => Promise<Result>,
     done: (result: Result) => void,
   ): void {
-    const previousOperation = this.#partialFile.tail;
+    const previousOperation = this.#partialFile.lastOperation;
     const promise = previousOperation.then(work);
-    this.#partialFile.tail = promise.then(noop, noop);
+    this.#partialFile.lastOperation = promise.then(noop, noop);
     this.#disk.run(
       operation,
       () => promise,
@@ -249,19 +254,19 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
 
 /**
  * Reads the file back, passes its content to `check`, and returns whether the content matches the
- * header. Stops early once `isWanted` returns false.
+ * header. Stops early once `shouldContinue` returns false.
  */
-function readBack(
+function readBackAndVerify(
   handle: FileHandle,
   header: SnapshotHeader,
   check: ContentCheck | undefined,
-  isWanted: () => boolean,
+  shouldContinue: () => boolean,
 ): Promise<boolean> {
   const onContent = (chunk: Uint8Array): boolean => {
     check?.write(chunk);
-    return isWanted();
+    return shouldContinue();
   };
-  return verifyContent(handle, header, onContent, SERVING_CHUNK_BYTES);
+  return verifyContent(handle, header, onContent, BACKGROUND_VERIFY_CHUNK_BYTES);
 }
 
 export function noop(): void {

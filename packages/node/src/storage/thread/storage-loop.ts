@@ -29,7 +29,7 @@ const CHECKPOINT_MAX_BYTES = 5 * 1024 * 1024;
  * Reading the files' sizes costs as much as a small write, so it is done only after this many bytes
  * have been written.
  */
-const UNMEASURED_MAX_BYTES = 256 * 1024;
+const SIZE_CHECK_INTERVAL_BYTES = 256 * 1024;
 /**
  * The estimated bytes that a write adds to the write-ahead log besides its entries: up to four
  * pages.
@@ -45,13 +45,13 @@ const COMPACTION_PAUSE_MS = 2;
 /** Time limit of a compaction step, provided that compaction is keeping up with the writes. */
 const COMPACTION_STEP_MS = 4;
 /** Retry interval for a write that ran out of disk space. */
-const FULL_RETRY_MS = 500;
+const DISK_FULL_RETRY_MS = 500;
 
 /** The loop's environment: a worker thread or the simulator. */
 export interface StorageLoopHost {
   report(report: StorageReport): void;
   /** Returns the next queued request, or null if there is none. */
-  takeWaiting(): StorageRequest | null;
+  takeQueuedRequest(): StorageRequest | null;
   after(delayMs: number, fn: () => void): Timer;
   /** Monotonic time in fractional milliseconds. */
   nowMs(): number;
@@ -70,10 +70,10 @@ export class StorageLoop {
   #database: LogDatabase | null = null;
   #idleTimer: Timer | null = null;
   /** Writes that are not durable yet, oldest first. They stay here while the disk is full. */
-  #pending: StorageWrite[] = [];
+  #pendingWrites: StorageWrite[] = [];
   /** Estimated bytes written since the files were last measured. */
-  #unmeasuredBytes = 0;
-  #reportedBytes = 0;
+  #bytesSinceSizeCheck = 0;
+  #lastReportedSizeBytes = 0;
   /** Size of the write-ahead log that forces the next checkpoint, even under load. */
   #checkpointThresholdBytes: number;
   /** Whether a request has arrived since the idle timer was set. */
@@ -120,14 +120,14 @@ export class StorageLoop {
     this.#scheduleIdleMaintenance(IDLE_MS);
   }
 
-  /** Handles `first` together with any requests queued behind it. */
-  onRequest(first: StorageRequest): void {
+  /** Handles `firstRequest` together with any requests queued behind it. */
+  onRequest(firstRequest: StorageRequest): void {
     const database = this.#database;
     if (database === null) return;
     this.#hadRequest = true;
     try {
-      const { writes, isClosing } = this.#takeWaiting(first, database);
-      this.#pending.push(...writes);
+      const { writes, isClosing } = this.#drainRequestQueue(firstRequest, database);
+      this.#pendingWrites.push(...writes);
       const isCommitted = this.#commitPending(database);
       if (isClosing) this.#close(database);
       else if (isCommitted && !this.#isDiskFull) this.#maintain(database, false);
@@ -137,18 +137,18 @@ export class StorageLoop {
   }
 
   /** Takes all queued requests. Group commit: writes that arrive during one sync share the next. */
-  #takeWaiting(
-    first: StorageRequest,
+  #drainRequestQueue(
+    firstRequest: StorageRequest,
     database: LogDatabase,
   ): { writes: StorageWrite[]; isClosing: boolean } {
     const writes: StorageWrite[] = [];
-    let request: StorageRequest | null = first;
+    let request: StorageRequest | null = firstRequest;
     while (request !== null) {
       if (request.kind === "close") return { writes, isClosing: true };
       if (request.kind === "limitSize") database.limitSize(request.sizeMaxBytes);
       else if (request.kind === "shrink") this.#isShrinking = true;
       else writes.push(request);
-      request = this.#host.takeWaiting();
+      request = this.#host.takeQueuedRequest();
     }
     return { writes, isClosing: false };
   }
@@ -158,32 +158,32 @@ export class StorageLoop {
    */
   #commitPending(database: LogDatabase): boolean {
     if (this.#fileLoss !== null) return false;
-    const last = this.#pending.at(-1);
+    const last = this.#pendingWrites.at(-1);
     if (last === undefined) return true;
-    if (!database.commit(this.#pending)) {
+    if (!database.commit(this.#pendingWrites)) {
       this.#waitForSpace(database);
       return false;
     }
-    for (const write of this.#pending) this.#unmeasuredBytes += bytesOf(write);
-    this.#pending = [];
-    if (this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES) this.#reportSize(database);
+    for (const write of this.#pendingWrites) this.#bytesSinceSizeCheck += estimateWalBytes(write);
+    this.#pendingWrites = [];
+    if (this.#bytesSinceSizeCheck >= SIZE_CHECK_INTERVAL_BYTES) this.#reportSize(database);
     this.#host.report({ kind: "durable", ticket: last.ticket });
     return true;
   }
 
   #reportSize(database: LogDatabase): void {
     const sizeBytes = database.sizeBytes();
-    if (sizeBytes !== this.#reportedBytes) this.#host.report({ kind: "size", sizeBytes });
-    this.#reportedBytes = sizeBytes;
+    if (sizeBytes !== this.#lastReportedSizeBytes) this.#host.report({ kind: "size", sizeBytes });
+    this.#lastReportedSizeBytes = sizeBytes;
   }
 
   #waitForSpace({ shortage }: LogDatabase): void {
     if (!this.#isDiskFull) this.#host.report({ kind: "full", shortage });
     this.#isDiskFull = true;
-    this.#retryTimer ??= this.#host.after(FULL_RETRY_MS, () => this.#retry());
+    this.#retryTimer ??= this.#host.after(DISK_FULL_RETRY_MS, () => this.#retry());
   }
 
-  #clearFull(): void {
+  #clearDiskFull(): void {
     if (this.#isDiskFull) this.#host.report({ kind: "spaceAvailable" });
     this.#isDiskFull = false;
   }
@@ -205,8 +205,8 @@ export class StorageLoop {
   #maintain(database: LogDatabase, isIdle: boolean): void {
     const endMs = this.#host.nowMs() + COMPACTION_STEP_MS;
     const mayShrink = isIdle || this.#isShrinking;
-    const compacted = database.compact(mayShrink, () => this.#host.nowMs() >= endMs);
-    const isDue = this.#isCheckpointDue(database, isIdle, compacted);
+    const didCompact = database.compact(mayShrink, () => this.#host.nowMs() >= endMs);
+    const isDue = this.#isCheckpointDue(database, isIdle, didCompact);
     // Check the files first: a checkpoint would erase the evidence that one was overwritten.
     if (isDue && this.#hasLostFiles(database)) return;
     if (isDue && !database.checkpoint()) {
@@ -214,18 +214,21 @@ export class StorageLoop {
       return;
     }
     if (isDue) this.#checkpointThresholdBytes = randomCheckpointBytes(this.#host.random);
-    this.#clearFull();
-    if (compacted || isIdle) this.#reportSize(database);
-    if (!isIdle || compacted) this.#scheduleIdleMaintenance(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
+    this.#clearDiskFull();
+    if (didCompact || isIdle) this.#reportSize(database);
+    if (!isIdle || didCompact) {
+      this.#scheduleIdleMaintenance(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
+    }
   }
 
-  #isCheckpointDue(database: LogDatabase, isIdle: boolean, compacted: boolean): boolean {
+  #isCheckpointDue(database: LogDatabase, isIdle: boolean, didCompact: boolean): boolean {
     // Once compaction is done, shrinking still needs a checkpoint: nothing else truncates the
     // database file.
-    const needsTruncation = this.#isShrinking && !compacted && database.isFileOversized();
-    if (!compacted) this.#isShrinking = false;
-    const shouldMeasure = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
-    if (shouldMeasure) this.#unmeasuredBytes = 0;
+    const needsTruncation = this.#isShrinking && !didCompact && database.isFileOversized();
+    if (!didCompact) this.#isShrinking = false;
+    const shouldMeasure =
+      isIdle || didCompact || this.#bytesSinceSizeCheck >= SIZE_CHECK_INTERVAL_BYTES;
+    if (shouldMeasure) this.#bytesSinceSizeCheck = 0;
     const walBytes = shouldMeasure ? database.walBytes() : 0;
     return (
       needsTruncation ||
@@ -269,7 +272,7 @@ export class StorageLoop {
 
   #hasLostFiles(database: LogDatabase): boolean {
     if (this.#fileLoss !== null) return true;
-    this.#fileLoss = database.findLoss();
+    this.#fileLoss = database.detectFileLoss();
     if (this.#fileLoss !== null) this.#host.report({ kind: "lost", what: this.#fileLoss.what });
     return this.#fileLoss !== null;
   }
@@ -278,7 +281,7 @@ export class StorageLoop {
    * Whether a deleted or overwritten file explains a failure. SQLite may hit such a file before the
    * periodic check does.
    */
-  #isExplainedByLoss(): boolean {
+  #isFailureDueToLostFile(): boolean {
     try {
       return this.#database !== null && this.#hasLostFiles(this.#database);
     } catch {
@@ -306,7 +309,7 @@ export class StorageLoop {
    * has just failed.
    */
   #fail(error: unknown): void {
-    if (this.#isExplainedByLoss()) return;
+    if (this.#isFailureDueToLostFile()) return;
     this.#fileCheckTimer?.cancel();
     this.#database = null;
     this.#host.report({ kind: "failed", error: toErrorRecord(this.#toStorageError(error)) });
@@ -321,6 +324,6 @@ function randomCheckpointBytes(random: Random): number {
   return CHECKPOINT_MIN_BYTES + random.below(CHECKPOINT_MAX_BYTES - CHECKPOINT_MIN_BYTES);
 }
 
-function bytesOf(write: StorageWrite): number {
+function estimateWalBytes(write: StorageWrite): number {
   return WRITE_OVERHEAD_BYTES + (write.kind === "persist" ? (write.records?.length ?? 0) : 0);
 }

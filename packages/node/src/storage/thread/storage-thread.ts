@@ -27,7 +27,7 @@ export function serve(port: MessagePort, { options, memory }: ThreadData): void 
         port.postMessage(report.kind === "durable" ? report.ticket : report, transfer);
         if (report.kind === "closed") port.close();
       },
-      takeWaiting: () => requests.take(),
+      takeQueuedRequest: () => requests.take(),
       nowMs: () => performance.now(),
       random: { below: (bound) => randomInt(bound) },
       after: (delayMs, fn) => {

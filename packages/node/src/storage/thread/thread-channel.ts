@@ -22,13 +22,13 @@ const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
  * This and the next three constants are indexes of 32-bit words in the shared memory. This word
  * counts the requests sent, which are numbered from 1, modulo 2^32.
  */
-const SENT_COUNT = 0;
+const SENT_COUNT_WORD = 0;
 /** The sequence number of the request that is in shared memory. */
-const SHARED_REQUEST_NUMBER = 1;
+const SHARED_REQUEST_NUMBER_WORD = 1;
 /** The size in bytes of that request's encoded entries, which are called records. */
-const SHARED_BYTES = 2;
+const SHARED_BYTES_WORD = 2;
 /** 1 while the storage thread is polling for requests, and so needs no wake-up message. */
-const IS_RECEIVING = 3;
+const IS_POLLING_WORD = 3;
 const WORD_COUNT = 4;
 /**
  * The byte offset of the shared batch's ticket. A ticket numbers a batch, and the storage thread
@@ -39,25 +39,25 @@ const TICKET_OFFSET = 4 * WORD_COUNT;
 const RECORDS_OFFSET = TICKET_OFFSET + 8;
 
 /** Allocates the memory that both ends of a channel share. */
-export function channelMemory(): SharedArrayBuffer {
+export function allocateChannelMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(RECORDS_OFFSET + RECORDS_MAX_BYTES);
 }
 
 /** The main thread's end. */
 export class RequestSender {
   readonly #port: Pick<Worker, "postMessage">;
-  readonly #words: Int32Array;
+  readonly #controlWords: Int32Array;
   readonly #ticket: Float64Array;
   readonly #records: Uint8Array;
-  readonly #view: DataView;
+  readonly #recordsView: DataView;
   #sentCount = 0;
 
   constructor(port: Pick<Worker, "postMessage">, memory: SharedArrayBuffer) {
     this.#port = port;
-    this.#words = new Int32Array(memory, 0, WORD_COUNT);
+    this.#controlWords = new Int32Array(memory, 0, WORD_COUNT);
     this.#ticket = new Float64Array(memory, TICKET_OFFSET, 1);
     this.#records = new Uint8Array(memory, RECORDS_OFFSET);
-    this.#view = new DataView(memory, RECORDS_OFFSET);
+    this.#recordsView = new DataView(memory, RECORDS_OFFSET);
   }
 
   send(request: StorageRequest, transfer: readonly ArrayBuffer[] = []): void {
@@ -65,33 +65,40 @@ export class RequestSender {
     this.#incrementSentCount();
   }
 
-  /** Sends a batch to persist. Pass true for `isIdle` only if all earlier batches are durable. */
-  sendBatch(batch: PersistBatch, ticket: number, isIdle: boolean): void {
+  /**
+   * Sends a batch to persist. Pass true for `isSharedMemoryFree` only if all earlier batches are
+   * durable.
+   */
+  sendBatch(batch: PersistBatch, ticket: number, isSharedMemoryFree: boolean): void {
     const { entries, hardState, snapshot = null, clearsVoteFloor = false } = batch;
     const hasOnlyEntries = hardState === null && snapshot === null && !clearsVoteFloor;
-    const sizeBytes = isIdle ? encodeEntriesInto(entries, this.#records, this.#view) : null;
-    if (sizeBytes === null || !hasOnlyEntries) {
+    const sharedSizeBytes = isSharedMemoryFree
+      ? encodeEntriesInto(entries, this.#records, this.#recordsView)
+      : null;
+    if (sharedSizeBytes === null || !hasOnlyEntries) {
       // Posting a view of shared memory does not copy it.
       const bytes =
-        sizeBytes === null ? encodeEntries(entries) : this.#records.subarray(0, sizeBytes);
+        sharedSizeBytes === null
+          ? encodeEntries(entries)
+          : this.#records.subarray(0, sharedSizeBytes);
       const records = entries.length > 0 ? bytes : null;
       this.send(
         { kind: "persist", ticket, hardState, records, snapshot, clearsVoteFloor },
-        sizeBytes === null ? [bytes.buffer as ArrayBuffer] : [],
+        sharedSizeBytes === null ? [bytes.buffer as ArrayBuffer] : [],
       );
       return;
     }
     this.#ticket[0] = ticket;
-    Atomics.store(this.#words, SHARED_BYTES, sizeBytes);
-    Atomics.store(this.#words, SHARED_REQUEST_NUMBER, this.#sentCount + 1);
+    Atomics.store(this.#controlWords, SHARED_BYTES_WORD, sharedSizeBytes);
+    Atomics.store(this.#controlWords, SHARED_REQUEST_NUMBER_WORD, this.#sentCount + 1);
     this.#incrementSentCount();
-    if (Atomics.load(this.#words, IS_RECEIVING) === 0) this.#port.postMessage(null);
+    if (Atomics.load(this.#controlWords, IS_POLLING_WORD) === 0) this.#port.postMessage(null);
   }
 
   #incrementSentCount(): void {
     this.#sentCount = (this.#sentCount + 1) | 0;
-    Atomics.store(this.#words, SENT_COUNT, this.#sentCount);
-    Atomics.notify(this.#words, SENT_COUNT);
+    Atomics.store(this.#controlWords, SENT_COUNT_WORD, this.#sentCount);
+    Atomics.notify(this.#controlWords, SENT_COUNT_WORD);
   }
 }
 
@@ -108,7 +115,7 @@ const REQUESTS_PER_TURN = 64;
 export class RequestReceiver {
   readonly #port: MessagePort;
   readonly #memory: SharedArrayBuffer;
-  readonly #words: Int32Array;
+  readonly #controlWords: Int32Array;
   readonly #ticket: Float64Array;
   /** A message that the port has delivered, but that has not been taken yet. */
   #deliveredMessage: StorageRequest | null = null;
@@ -117,12 +124,12 @@ export class RequestReceiver {
    * Ticket of the last request taken from shared memory. It prevents taking that request again when
    * the request numbers wrap around at 2^32.
    */
-  #sharedTicket = 0;
+  #lastSharedTicket = 0;
 
   constructor(port: MessagePort, memory: SharedArrayBuffer) {
     this.#port = port;
     this.#memory = memory;
-    this.#words = new Int32Array(memory, 0, WORD_COUNT);
+    this.#controlWords = new Int32Array(memory, 0, WORD_COUNT);
     this.#ticket = new Float64Array(memory, TICKET_OFFSET, 1);
   }
 
@@ -132,11 +139,11 @@ export class RequestReceiver {
    */
   listen(onRequest: (request: StorageRequest) => void): void {
     const serve = (): void => {
-      Atomics.store(this.#words, IS_RECEIVING, 1);
+      Atomics.store(this.#controlWords, IS_POLLING_WORD, 1);
       for (let left = REQUESTS_PER_TURN; left > 0; left -= 1) {
         Atomics.wait(
-          this.#words,
-          SENT_COUNT,
+          this.#controlWords,
+          SENT_COUNT_WORD,
           this.#takenCount,
           this.#deliveredMessage === null ? LINGER_MS : Infinity,
         );
@@ -146,8 +153,10 @@ export class RequestReceiver {
       }
       // Clear the flag before checking the counter again. A sender that still saw the flag set sent
       // no wake-up message, but has already counted its request.
-      Atomics.store(this.#words, IS_RECEIVING, 0);
-      if (Atomics.load(this.#words, SENT_COUNT) !== this.#takenCount) setImmediate(serve);
+      Atomics.store(this.#controlWords, IS_POLLING_WORD, 0);
+      if (Atomics.load(this.#controlWords, SENT_COUNT_WORD) !== this.#takenCount) {
+        setImmediate(serve);
+      }
     };
     this.#port.on("message", (message: StorageRequest | null) => {
       this.#deliveredMessage = message;
@@ -160,16 +169,17 @@ export class RequestReceiver {
    * they are reported durable.
    */
   take(): StorageRequest | null {
-    if (Atomics.load(this.#words, SENT_COUNT) === this.#takenCount) return null;
+    if (Atomics.load(this.#controlWords, SENT_COUNT_WORD) === this.#takenCount) return null;
     this.#takenCount = (this.#takenCount + 1) | 0;
-    const isShared = Atomics.load(this.#words, SHARED_REQUEST_NUMBER) === this.#takenCount;
+    const isShared =
+      Atomics.load(this.#controlWords, SHARED_REQUEST_NUMBER_WORD) === this.#takenCount;
     const ticket = this.#ticket[0] ?? 0;
-    if (!isShared || ticket === this.#sharedTicket) return this.#takeMessage();
-    this.#sharedTicket = ticket;
+    if (!isShared || ticket === this.#lastSharedTicket) return this.#takeMessage();
+    this.#lastSharedTicket = ticket;
     const records = new Uint8Array(
       this.#memory,
       RECORDS_OFFSET,
-      Atomics.load(this.#words, SHARED_BYTES),
+      Atomics.load(this.#controlWords, SHARED_BYTES_WORD),
     );
     return {
       kind: "persist",

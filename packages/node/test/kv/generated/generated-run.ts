@@ -6,7 +6,7 @@ import type { StoreView } from "../../../../sim/src/requests/request-parts.ts";
 import { RequestGenerator } from "../../../../sim/src/requests/request-generator.ts";
 import type { StoreLevel } from "../../../src/kv/primitives/features.ts";
 import type { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";
 import { Housekeeper } from "../../../src/maintenance/housekeeper.ts";
 import type { Call } from "./store-node.ts";
 import { StoreNode } from "./store-node.ts";
@@ -113,8 +113,8 @@ class Leader {
     this.#indexStep = indexStep;
     this.#servesEtcd = random.chance(0.5);
     const { proposer, clusterClock, store, clock, disk, roster } = node.parts;
-    const historyBytes = random.pick([300, STORE_LIMITS.historyBytes]);
-    const config = { storeLimits: { ...STORE_LIMITS, historyBytes } };
+    const historyBytes = random.pick([300, DEFAULT_STORE_LIMITS.historyBytes]);
+    const config = { storeLimits: { ...DEFAULT_STORE_LIMITS, historyBytes } };
     roster.anyServesEtcd = () => this.#servesEtcd;
     this.#housekeeper = new Housekeeper({
       config,

@@ -22,15 +22,17 @@ function checkSeed(seed: number): void {
     const envelope = { clusterTimeMs: 100 * index, session: null, proposedAtMs: 2e12 + index };
     const data = encodeCommand(command, envelope);
     const entry = { index, term: 1, kind: "command", data } as const;
-    checker.committed(entry, decodeCommand(data), true);
-    checker.applied("the store", entry, store.apply(entry));
+    checker.recordCommitted(entry, decodeCommand(data), true);
+    checker.checkAppliedResult("the store", entry, store.apply(entry));
     checker.checkStore("the store", index, store);
   };
   apply({ kind: "upgrade", level: random.pick([random.between(2, NEWEST_LEVEL), NEWEST_LEVEL]) });
   for (let count = 0; count < CHANGES; count++) {
-    apply(random.chance(0.1) ? workload.keepAlive() : workload.change());
+    apply(random.chance(0.1) ? workload.randomKeepAlive() : workload.randomWrite());
     if (random.chance(0.1)) apply({ kind: "maintain", compactRevision: 0, check: null });
-    if (random.chance(0.05)) checker.checkHistory("the store", store, workload.history());
+    if (random.chance(0.05)) {
+      checker.checkHistory("the store", store, workload.randomHistorySelection());
+    }
   }
 }
 

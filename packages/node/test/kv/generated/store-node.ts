@@ -16,7 +16,7 @@ import type { Application } from "../../../src/kv/application.ts";
 import type { KvResult } from "../../../src/kv/commands/kv-result.ts";
 import type { StoreLevel } from "../../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";
 import type { RaftView } from "../../../src/raft/index.ts";
 import type { NodeAssembly } from "../../../src/server/node-assembly.ts";
 import type { Passwords } from "../../../src/service/access/passwords.ts";
@@ -91,7 +91,8 @@ export class StoreNode {
   readonly parts: NodeAssembly;
 
   constructor(random: Pick<SeededRandom, "below">, maxTxnOps?: number) {
-    const storeLimits = maxTxnOps === undefined ? STORE_LIMITS : { ...STORE_LIMITS, maxTxnOps };
+    const storeLimits =
+      maxTxnOps === undefined ? DEFAULT_STORE_LIMITS : { ...DEFAULT_STORE_LIMITS, maxTxnOps };
     this.parts = testNode({
       store: this.store,
       clock: this.clock,
@@ -102,21 +103,21 @@ export class StoreNode {
       view: () => this.view,
       driver: driverOf(this),
     });
-    const { router, access, roster, freshness } = this.parts;
+    const { router, access, roster, readFreshness } = this.parts;
     this.router = router;
     // An owner that wants epochs runs a housekeeper itself.
     this.parts.proposer.beforeCommand = () => undefined;
     access.passwords.hashAll = withoutHashing;
-    roster.withoutTls = () => [];
+    roster.membersWithoutTls = () => [];
     roster.supportedLevel = () => this.supportedLevel;
-    freshness.ageMs = () => 1;
+    readFreshness.ageMs = () => 1;
   }
 
   apply(entry: LogEntry): KvResult {
     const result = this.store.apply(entry);
     this.lastApplied = entry.index;
     this.parts.access.policy.onApplied(entry);
-    this.router.applied();
+    this.router.onApplied();
     return result;
   }
 
@@ -130,7 +131,7 @@ export class StoreNode {
     if (sent.type === "Txn") assert.deepEqual(encodeFrame(request), encodeFrame(sent));
     const context = contextOf({ sharesEntries });
     const caller = { ...context.caller, ...from, isEncrypted: true, principal };
-    const refusal = this.parts.access.policy.judge(request, caller);
+    const refusal = this.parts.access.policy.authorize(request, caller);
     if (refusal !== null) reply(this.parts.service.refuse(request.requestId, refusal));
     else if (request.type === "Watch") this.#replay(request, reply);
     else this.router.handle(request, reply, { ...context, caller });
@@ -145,7 +146,7 @@ export class StoreNode {
       return;
     }
     reply(watch.created);
-    while (watch.standing() === "behind") {
+    while (watch.syncState() === "behind") {
       const message = watch.next();
       if (message === null) {
         // A hub that has spent its turn's work sends nothing until the event loop runs.

@@ -4,7 +4,7 @@ import type { RaftView } from "../../../src/raft/index.ts";
 import {
   checkMessage,
   checkUncommitted,
-  checkWindows,
+  checkInFlightLimits,
 } from "../../../src/model/checkers/bounds.ts";
 import { peerOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
@@ -40,9 +40,9 @@ function withPeer(inFlightMessages: number, inFlightBytes: number): RaftView {
 }
 
 test("limits checker: catches too many messages or bytes in flight to a follower (Diss. §10.2.2)", () => {
-  checkWindows("n1", withPeer(2, 1000), BOUNDS);
-  assertViolates("Bounded Windows", () => checkWindows("n1", withPeer(3, 1000), BOUNDS));
-  assertViolates("Bounded Windows", () => checkWindows("n1", withPeer(1, 6000), BOUNDS));
+  checkInFlightLimits("n1", withPeer(2, 1000), BOUNDS);
+  assertViolates("Bounded Windows", () => checkInFlightLimits("n1", withPeer(3, 1000), BOUNDS));
+  assertViolates("Bounded Windows", () => checkInFlightLimits("n1", withPeer(1, 6000), BOUNDS));
 });
 
 test("limits checker: catches a leader that accepts commands beyond its limit of uncommitted bytes", () => {

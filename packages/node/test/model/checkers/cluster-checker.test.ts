@@ -463,7 +463,7 @@ test("cluster checker: detects a leader that still holds a read lease when a quo
     const disk = new SimDisk(MEMBERS, () => undefined);
     const core = new RaftCore(config, disk.recover(), { below: () => 0 }, CODEC);
     checker.nodeStarted(nodeId, core);
-    checker.checkSteps(core, config);
+    checker.startCheckingSteps(core, config);
     return core;
   };
   const wait = (core: RaftCore, ticks: number): void => {
@@ -496,7 +496,7 @@ test("cluster checker: catches a node that ignores its expired election timer (Â
   core.view = () => view;
   core.tick = () => undefined;
   checker.nodeStarted("n1", core);
-  checker.checkSteps(core, config);
+  checker.startCheckingSteps(core, config);
   core.tick();
   assert.throws(() => {
     checker.turnEnded("n1");

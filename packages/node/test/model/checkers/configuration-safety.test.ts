@@ -4,7 +4,7 @@ import type { Configuration } from "@quorate/wire";
 import { configurationOf, encodeConfiguration } from "@quorate/wire";
 import type { AppendedConfiguration } from "../../../src/model/checkers/configuration-safety.ts";
 import {
-  checkAppended,
+  checkAppendedConfiguration,
   checkCampaign,
   checkCaughtUp,
   checkActiveConfiguration,
@@ -45,22 +45,22 @@ test("configuration safety: a joint quorum overlaps every old and every new quor
 });
 
 test("membership checker: catches a change of several voters without joint consensus (§6)", () => {
-  checkAppended(change(three, joint));
-  checkAppended(change(joint, others));
-  assertViolates("Configuration Safety", () => checkAppended(change(three, others)));
+  checkAppendedConfiguration(change(three, joint));
+  checkAppendedConfiguration(change(joint, others));
+  assertViolates("Configuration Safety", () => checkAppendedConfiguration(change(three, others)));
 });
 
 test("membership checker: catches leaving a joint configuration before it is committed (§6)", () => {
   assertViolates("Configuration Safety", () => {
-    checkAppended(change(joint, others, { commitIndex: 4 }));
+    checkAppendedConfiguration(change(joint, others, { commitIndex: 4 }));
   });
 });
 
 test("membership checker: catches a change before the leader has committed an entry in its term (Diss. §4.1)", () => {
   assertViolates("Configuration Safety", () => {
-    checkAppended(change(three, joint, { commitTerm: 2 }));
+    checkAppendedConfiguration(change(three, joint, { commitTerm: 2 }));
   });
-  checkAppended(change(joint, others, { commitTerm: 2 }));
+  checkAppendedConfiguration(change(joint, others, { commitTerm: 2 }));
 });
 
 test("membership checker: catches use of a configuration other than the latest in the log (§6)", () => {

@@ -12,8 +12,8 @@ function put(value: string): Uint8Array {
   return encodeCommand({ kind: "put", key, value: Buffer.from(value) });
 }
 
-function operation(command: Uint8Array | null, floor = 0): Operation {
-  return { client: "c1", key, command, floor };
+function operation(command: Uint8Array | null, highestSeenIndex = 0): Operation {
+  return { client: "c1", key, command, highestSeenIndex };
 }
 
 /** Three entries: a no-op, then two values of one key. */
@@ -29,7 +29,7 @@ function historyOf(...values: readonly string[]): History {
 test("history checker: an acknowledged write that is not in the log is caught", () => {
   const history = historyOf("a");
   history.writeAcknowledged(operation(put("a")), 2);
-  assert.equal(history.floor, 2);
+  assert.equal(history.highestSeenIndex, 2);
   assertViolates("Acknowledged Writes Survive", () => {
     history.writeAcknowledged(operation(put("b")), 3);
   });
@@ -48,9 +48,9 @@ test("history checker: a write that takes effect before it was sent is caught", 
 test("history checker: catches a read that misses a previously acknowledged write (Diss. §6.4)", () => {
   const history = historyOf("a", "b");
   history.writeAcknowledged(operation(put("b")), 3);
-  history.readAnswered(operation(null, history.floor), 3, Buffer.from("b"));
+  history.readAnswered(operation(null, history.highestSeenIndex), 3, Buffer.from("b"));
   assertViolates("Fresh Reads", () => {
-    history.readAnswered(operation(null, history.floor), 2, Buffer.from("a"));
+    history.readAnswered(operation(null, history.highestSeenIndex), 2, Buffer.from("a"));
   });
 });
 
@@ -58,7 +58,7 @@ test("history checker: catches a read that returns an older value than a previou
   const history = historyOf("a", "b");
   history.readAnswered(operation(null), 3, Buffer.from("b"));
   assertViolates("Fresh Reads", () => {
-    history.readAnswered(operation(null, history.floor), 2, Buffer.from("a"));
+    history.readAnswered(operation(null, history.highestSeenIndex), 2, Buffer.from("a"));
   });
 });
 

@@ -27,10 +27,10 @@ function pausedFor(pauseMs: number): LeaseMonitor {
   const watch = new LeaseMonitor("n1", STALL_MS, process);
   watch.messageSent(heartbeat(2, 5));
   watch.messageSent(heartbeat(1, 9));
-  watch.paused();
+  watch.beforePause();
   process.isPaused = true;
   process.atMs += pauseMs;
-  watch.resumed();
+  watch.beforeResume();
   process.isPaused = false;
   return watch;
 }

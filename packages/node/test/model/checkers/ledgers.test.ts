@@ -18,7 +18,7 @@ function hashes(entries: readonly LogEntry[]): (index: number) => number | null 
 function ledgerOf(entries: readonly LogEntry[], term: number): CommittedLedger {
   const ledger = new CommittedLedger(() => {});
   const hashAt = hashes(entries);
-  for (const entry of entries) ledger.committed("n1", term, entry, hashAt(entry.index) ?? 0);
+  for (const entry of entries) ledger.recordCommit("n1", term, entry, hashAt(entry.index) ?? 0);
   return ledger;
 }
 
@@ -54,23 +54,23 @@ test("LogMatching: catches two logs that have an entry with the same index and t
 test("CommittedLedger: a committed entry that changes is caught (§5.4.3)", () => {
   const entries = [entryOf(1, 1, "a"), entryOf(2, 1, "b")];
   const ledger = ledgerOf(entries, 1);
-  assert.equal(ledger.committed("n2", 2, entryOf(1, 1, "a"), hashes(entries)(1) ?? 0), false);
+  assert.equal(ledger.recordCommit("n2", 2, entryOf(1, 1, "a"), hashes(entries)(1) ?? 0), false);
   assertViolates("Committed Immutable", () => {
     const changed = [entryOf(1, 1, "a"), entryOf(2, 2, "c")];
-    ledger.committed("n2", 2, entryOf(2, 2, "c"), hashes(changed)(2) ?? 0);
+    ledger.recordCommit("n2", 2, entryOf(2, 2, "c"), hashes(changed)(2) ?? 0);
   });
 });
 
 test("CommittedLedger: catches a gap in the committed entries", () => {
   const ledger = ledgerOf([entryOf(1, 1)], 1);
-  assertViolates("Committed Immutable", () => ledger.committed("n1", 1, entryOf(3, 1), 7));
+  assertViolates("Committed Immutable", () => ledger.recordCommit("n1", 1, entryOf(3, 1), 7));
 });
 
 // Rules: S13
 test("CommittedLedger: a leader must hold all entries committed in earlier terms (§5.4)", () => {
   const entries = [entryOf(1, 1, "a"), entryOf(2, 3, "b")];
   const ledger = ledgerOf(entries.slice(0, 1), 1);
-  ledger.committed("n1", 3, entryOf(2, 3, "b"), hashes(entries)(2) ?? 0);
+  ledger.recordCommit("n1", 3, entryOf(2, 3, "b"), hashes(entries)(2) ?? 0);
   ledger.leaderElected("n2", 4, hashes(entries));
   ledger.leaderElected("n2", 2, hashes(entries.slice(0, 1)));
   assertViolates("Leader Completeness", () => {

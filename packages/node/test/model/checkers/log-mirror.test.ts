@@ -13,11 +13,11 @@ function follow(mirror: LogMirror, log: readonly LogEntry[]): LogChange {
 test("LogMirror: detects appended, replaced and truncated entries", () => {
   const mirror = new LogMirror();
   const log = [entryOf(1, 1, "a"), entryOf(2, 1, "b"), entryOf(3, 1, "c")];
-  assert.deepEqual(follow(mirror, log), { truncatedFrom: null, newFrom: 1 });
-  assert.deepEqual(follow(mirror, log), { truncatedFrom: null, newFrom: 4 });
+  assert.deepEqual(follow(mirror, log), { truncatedFrom: null, firstNewIndex: 1 });
+  assert.deepEqual(follow(mirror, log), { truncatedFrom: null, firstNewIndex: 4 });
   const replaced = [...log.slice(0, 1), entryOf(2, 2, "x"), entryOf(3, 2, "y")];
-  assert.deepEqual(follow(mirror, replaced), { truncatedFrom: 2, newFrom: 2 });
-  assert.deepEqual(follow(mirror, replaced.slice(0, 2)), { truncatedFrom: 3, newFrom: 3 });
+  assert.deepEqual(follow(mirror, replaced), { truncatedFrom: 2, firstNewIndex: 2 });
+  assert.deepEqual(follow(mirror, replaced.slice(0, 2)), { truncatedFrom: 3, firstNewIndex: 3 });
   assert.equal(mirror.lastIndex, 2);
 });
 
@@ -55,7 +55,7 @@ test("LogMirror: follows a log whose prefix was replaced by a snapshot (§7)", (
   const from = (firstIndex: number, last: number): LogChange =>
     mirror.update(last, (index) => log[index - 1] ?? null, firstIndex);
   from(1, 3);
-  assert.deepEqual(from(3, 4), { truncatedFrom: null, newFrom: 4 });
+  assert.deepEqual(from(3, 4), { truncatedFrom: null, firstNewIndex: 4 });
   assert.equal(mirror.entryAt(2), null);
   assert.equal(mirror.chainHashAt(1), whole.chainHashAt(1));
   assert.equal(mirror.chainHashAt(4), whole.chainHashAt(4));

@@ -11,7 +11,7 @@ const expired: KvResult = { kind: "sessionExpired", revision: 1, sessionId: 1 };
 
 function commit(ledger: SessionLedger, index: number, data: Uint8Array): LogEntry {
   const entry: LogEntry = { index, term: 1, kind: "command", data };
-  ledger.committed(entry, decodeCommand(data));
+  ledger.recordCommitted(entry, decodeCommand(data));
   return entry;
 }
 
@@ -30,29 +30,29 @@ function copy(clusterTimeMs: number): Uint8Array {
 
 test("SessionLedger: catches a duplicate write whose result differs from the original's (Diss. §6.3)", () => {
   const [ledger, copies] = ledgerOf(2, 3);
-  for (const entry of copies) ledger.applied("n1", entry, done);
+  for (const entry of copies) ledger.checkApplied("n1", entry, done);
   assert.equal(ledger.effectIndexOf(1, 1), 2);
   const ofRepeat = { ...done, at: { index: 3, term: 1 } };
   for (const wrong of [{ ...done, revision: 2 }, ofRepeat, expired]) {
     assertViolates("Exactly Once", () => {
-      for (const entry of copies.slice(1)) ledger.applied("n2", entry, wrong);
+      for (const entry of copies.slice(1)) ledger.checkApplied("n2", entry, wrong);
     });
   }
 });
 
 test("SessionLedger: a write in an expired session must have no effect (Diss. §6.3)", () => {
   const [ledger, copies] = ledgerOf(2000);
-  for (const entry of copies) ledger.applied("n1", entry, expired);
+  for (const entry of copies) ledger.checkApplied("n1", entry, expired);
   assertViolates("Exactly Once", () => {
-    for (const entry of copies) ledger.applied("n2", entry, done);
+    for (const entry of copies) ledger.checkApplied("n2", entry, done);
   });
-  assertViolates("Exactly Once", () => ledger.acknowledged(1, 1, done));
+  assertViolates("Exactly Once", () => ledger.checkAcknowledged(1, 1, done));
 });
 
 test("SessionLedger: catches a client reply that matches no applied result (Diss. §6.3)", () => {
   const [ledger, copies] = ledgerOf(2);
-  for (const entry of copies) ledger.applied("n1", entry, done);
-  assert.equal(ledger.acknowledged(1, 1, done), 2);
-  assertViolates("Exactly Once", () => ledger.acknowledged(1, 1, { ...done, revision: 7 }));
-  assertViolates("Exactly Once", () => ledger.acknowledged(1, 2, done));
+  for (const entry of copies) ledger.checkApplied("n1", entry, done);
+  assert.equal(ledger.checkAcknowledged(1, 1, done), 2);
+  assertViolates("Exactly Once", () => ledger.checkAcknowledged(1, 1, { ...done, revision: 7 }));
+  assertViolates("Exactly Once", () => ledger.checkAcknowledged(1, 2, done));
 });

@@ -3,7 +3,7 @@ import type { LogEntry } from "@quorate/wire";
 import {
   checkNoLease,
   checkNoProposals,
-  checkTarget,
+  checkTransferTarget,
 } from "../../../src/model/checkers/transfers.ts";
 import { entryOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
@@ -11,19 +11,19 @@ import { assertViolates } from "./violates.ts";
 test("leadership transfer checker: detects a transfer to a node that does not have all entries on disk (Diss. §3.10)", () => {
   const view = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const entryAt = (index: number): LogEntry => entryOf(index, 1);
-  checkTarget("n1", view, { to: "n2", lastIndex: 5 }, entryAt);
-  checkTarget("n1", viewOf({ lastLogIndex: 5 }), { to: "n2", lastIndex: 1 }, entryAt);
+  checkTransferTarget("n1", view, { to: "n2", lastIndex: 5 }, entryAt);
+  checkTransferTarget("n1", viewOf({ lastLogIndex: 5 }), { to: "n2", lastIndex: 1 }, entryAt);
   assertViolates("Leadership Transfer", () => {
-    checkTarget("n1", view, { to: "n2", lastIndex: 4 }, entryAt);
+    checkTransferTarget("n1", view, { to: "n2", lastIndex: 4 }, entryAt);
   });
 });
 
 test("transfer checker: allows a transfer to a follower that lacks only one configuration entry (Raft §6)", () => {
   const view = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const entryAt = (index: number): LogEntry => ({ ...entryOf(index, 1), kind: "configuration" });
-  checkTarget("n1", view, { to: "n2", lastIndex: 4 }, entryAt);
+  checkTransferTarget("n1", view, { to: "n2", lastIndex: 4 }, entryAt);
   assertViolates("Leadership Transfer", () => {
-    checkTarget("n1", view, { to: "n2", lastIndex: 3 }, entryAt);
+    checkTransferTarget("n1", view, { to: "n2", lastIndex: 3 }, entryAt);
   });
 });
 

@@ -11,7 +11,7 @@ export const SMALL_BODY_BYTES: number = 8 * 1024;
  * How much of a large body is read before deciding whether to admit it. This is enough for a
  * request's id, or for the header of a Fragment (one chunk of a larger frame).
  */
-const HEAD_BYTES = 32;
+const BODY_HEAD_BYTES = 32;
 
 /**
  * A client that uploads in Fragments sends Pings and Pongs between them. At least this many bytes
@@ -55,7 +55,7 @@ export class AdmittedFrames {
   /** Position in the first chunk. */
   #chunkOffset = 0;
   #state: "prefix" | "head" | "admitting" | "body" | "skipping" | "fragment" = "prefix";
-  #prefixBytes = 0;
+  #prefixBytesRead = 0;
   #bodyBytes = 0;
   /** How much of the body has been consumed. */
   #consumedBytes = 0;
@@ -67,8 +67,8 @@ export class AdmittedFrames {
    * the Fragments of an upload. If reading paused at one of them, the Fragments behind it would
    * pile up in the buffer.
    */
-  #exemptPings = 0;
-  #isStopped = false;
+  #exemptPingsLeft = 0;
+  #isPaused = false;
 
   constructor(admission: FrameAdmission, sink: FrameSink, fragmentSink: FrameSink | null) {
     this.#admission = admission;
@@ -78,7 +78,7 @@ export class AdmittedFrames {
   }
 
   get isWaiting(): boolean {
-    return this.#isStopped || this.#fragmentReader?.isWaiting === true;
+    return this.#isPaused || this.#fragmentReader?.isWaiting === true;
   }
 
   /** Bytes buffered for incomplete bodies and unprocessed input. */
@@ -101,14 +101,14 @@ export class AdmittedFrames {
   pushFragment(isFirst: boolean, data: Uint8Array): void {
     if (this.#fragmentReader === null) return;
     if (isFirst) this.#fragmentReader.#reset();
-    if (data.length >= DATA_PER_PING_MIN_BYTES) this.#exemptPings = 2;
+    if (data.length >= DATA_PER_PING_MIN_BYTES) this.#exemptPingsLeft = 2;
     this.#fragmentReader.push(data);
   }
 
   /** @throws as {@link push}. */
   resume(): void {
     this.#fragmentReader?.resume();
-    this.#isStopped = false;
+    this.#isPaused = false;
     this.#read();
   }
 
@@ -125,27 +125,31 @@ export class AdmittedFrames {
 
   #deliver(body: Uint8Array): void {
     const mayBeFragment = this.#fragmentReader !== null && body.length >= DATA_PER_PING_MIN_BYTES;
-    const dataAt = mayBeFragment ? fragmentDataAt(body, body.length) : null;
-    if (this.#exemptPings > 0 && body.length <= PING_MAX_BYTES && PING_CODES.has(body[1])) {
-      this.#exemptPings -= 1;
-    } else if (dataAt === null && !this.#admission.isReady()) {
-      this.#isStopped = true;
+    const dataOffset = mayBeFragment ? fragmentDataOffset(body, body.length) : null;
+    if (
+      this.#exemptPingsLeft > 0 &&
+      body.length <= PING_MAX_BYTES &&
+      PING_AND_PONG_CODES.has(body[1])
+    ) {
+      this.#exemptPingsLeft -= 1;
+    } else if (dataOffset === null && !this.#admission.isReady()) {
+      this.#isPaused = true;
       return;
     }
     this.#completeBody = null;
-    if (dataAt === null) this.#sink.onBody(body);
-    else this.pushFragment(body[2] === TRUE, body.subarray(dataAt));
+    if (dataOffset === null) this.#sink.onBody(body);
+    else this.pushFragment(body[2] === MSGPACK_TRUE, body.subarray(dataOffset));
   }
 
   #readPrefix(chunk: Uint8Array): void {
     const from = this.#chunkOffset;
-    const count = Math.min(FRAME_PREFIX_BYTES - this.#prefixBytes, chunk.length - from);
+    const count = Math.min(FRAME_PREFIX_BYTES - this.#prefixBytesRead, chunk.length - from);
     for (let at = from; at < from + count; at++) {
       this.#bodyBytes = this.#bodyBytes * 256 + (chunk[at] ?? 0);
     }
     this.#advance(chunk, count);
-    this.#prefixBytes += count;
-    if (this.#prefixBytes < FRAME_PREFIX_BYTES) return;
+    this.#prefixBytesRead += count;
+    if (this.#prefixBytesRead < FRAME_PREFIX_BYTES) return;
     const bodyBytes = this.#bodyBytes;
     if (bodyBytes === 0) throw new FrameError("bodyEmpty", 0, FRAME_BODY_MAX_BYTES);
     if (bodyBytes > FRAME_BODY_MAX_BYTES) {
@@ -156,7 +160,7 @@ export class AdmittedFrames {
 
   #readBody(chunk: Uint8Array): void {
     const state = this.#state;
-    const wantedBytes = state === "head" ? HEAD_BYTES : this.#bodyBytes;
+    const wantedBytes = state === "head" ? BODY_HEAD_BYTES : this.#bodyBytes;
     const count = Math.min(wantedBytes - this.#consumedBytes, chunk.length - this.#chunkOffset);
     const part = new Uint8Array(chunk.buffer, chunk.byteOffset + this.#chunkOffset, count);
     this.#advance(chunk, count);
@@ -184,16 +188,17 @@ export class AdmittedFrames {
 
   #admit(): void {
     const head = this.#buffer;
-    const dataAt = this.#fragmentReader === null ? null : fragmentDataAt(head, this.#bodyBytes);
-    if (dataAt !== null) {
+    const dataOffset =
+      this.#fragmentReader === null ? null : fragmentDataOffset(head, this.#bodyBytes);
+    if (dataOffset !== null) {
       this.#state = "fragment";
       this.#buffer = NO_BYTES;
-      this.pushFragment(head[2] === TRUE, head.subarray(dataAt));
+      this.pushFragment(head[2] === MSGPACK_TRUE, head.subarray(dataOffset));
       return;
     }
     const decision = this.#admission.admit(this.#bodyBytes, requestIdIn(head));
     if (decision === "wait") {
-      this.#isStopped = true;
+      this.#isPaused = true;
     } else if (decision === "skip") {
       this.#state = "skipping";
     } else {
@@ -212,17 +217,20 @@ export class AdmittedFrames {
 
   #reset(): void {
     this.#state = "prefix";
-    this.#prefixBytes = 0;
+    this.#prefixBytesRead = 0;
     this.#bodyBytes = 0;
     this.#consumedBytes = 0;
     this.#buffer = NO_BYTES;
   }
 }
 
-const ARRAY_OF_4 = 0x94;
-const PING_CODES: ReadonlySet<number | undefined> = new Set([CODECS.Ping.code, CODECS.Pong.code]);
-const FALSE = 0xc2;
-const TRUE = 0xc3;
+const MSGPACK_ARRAY_OF_4 = 0x94;
+const PING_AND_PONG_CODES: ReadonlySet<number | undefined> = new Set([
+  CODECS.Ping.code,
+  CODECS.Pong.code,
+]);
+const MSGPACK_FALSE = 0xc2;
+const MSGPACK_TRUE = 0xc3;
 /**
  * These two tables map a MessagePack type byte to a size in bytes. The first gives the size of an
  * unsigned integer, and the second the size of a binary value's length field.
@@ -236,16 +244,24 @@ const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };
  * body has exactly that encoding. A Fragment that is encoded differently is admitted and decoded
  * like a request.
  */
-function fragmentDataAt(head: Uint8Array, bodyBytes: number): number | null {
-  const [array, code, isFirst, format = 0] = head;
-  const numberBytes = format < 0x80 ? 0 : UINT_BYTES[format];
-  if (array !== ARRAY_OF_4 || code !== CODECS.Fragment.code || numberBytes === undefined) {
+function fragmentDataOffset(head: Uint8Array, bodyBytes: number): number | null {
+  const [arrayHeader, code, isFirst, uintTypeByte = 0] = head;
+  const uintBytes = uintTypeByte < 0x80 ? 0 : UINT_BYTES[uintTypeByte];
+  if (
+    arrayHeader !== MSGPACK_ARRAY_OF_4 ||
+    code !== CODECS.Fragment.code ||
+    uintBytes === undefined
+  ) {
     return null;
   }
-  const lengthAt = 5 + numberBytes;
-  const lengthBytes = BIN_LENGTH_BYTES[head[lengthAt - 1] ?? 0];
-  if (lengthBytes === undefined || (isFirst !== TRUE && isFirst !== FALSE)) return null;
-  const dataAt = lengthAt + lengthBytes;
-  const dataBytes = head.subarray(lengthAt, dataAt).reduce((sum, byte) => sum * 256 + byte, 0);
-  return dataAt + dataBytes === bodyBytes ? dataAt : null;
+  const lengthOffset = 5 + uintBytes;
+  const lengthBytes = BIN_LENGTH_BYTES[head[lengthOffset - 1] ?? 0];
+  if (lengthBytes === undefined || (isFirst !== MSGPACK_TRUE && isFirst !== MSGPACK_FALSE)) {
+    return null;
+  }
+  const dataOffset = lengthOffset + lengthBytes;
+  const dataBytes = head
+    .subarray(lengthOffset, dataOffset)
+    .reduce((sum, byte) => sum * 256 + byte, 0);
+  return dataOffset + dataBytes === bodyBytes ? dataOffset : null;
 }

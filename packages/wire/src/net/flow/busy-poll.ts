@@ -8,7 +8,7 @@ export interface PolledLoop {
  * How long to poll for a reply. It is roughly the time that both sides lose by sleeping and waking
  * up on a virtual machine.
  */
-const POLL_MS = 0.1;
+const POLL_DURATION_MS = 0.1;
 /**
  * A poll ends after this many event loop turns, even if the clock does not advance, as with a
  * test's fake timers.
@@ -21,7 +21,7 @@ const TURNS_MAX = 1000;
  */
 const MISSES_TOLERATED = 3;
 /** This many successful polls cancel one miss. */
-const HITS_PER_MISS = 8;
+const SUCCESSES_TO_CANCEL_MISS = 8;
 /**
  * Caps the backoff. After n misses, polling is skipped for the next 2^n sends. The cap ensures that
  * a poll is still tried now and then, to notice when replies are fast again.
@@ -37,11 +37,11 @@ export class BusyPoll {
   readonly #loop: PolledLoop;
   #lastReceivedMs: number = -Infinity;
   /** Null while not polling. */
-  #untilMs: number | null = null;
+  #pollDeadlineMs: number | null = null;
   #turnsLeft = 0;
   #isScheduled = false;
   #misses = 0;
-  #waitsToSkip = 0;
+  #pollsToSkip = 0;
 
   constructor(loop: PolledLoop) {
     this.#loop = loop;
@@ -49,41 +49,43 @@ export class BusyPoll {
 
   /** Call after sending a frame, to poll for the other side's next one. */
   startPolling(): void {
-    if (this.#waitsToSkip > 0) {
-      this.#waitsToSkip -= 1;
+    if (this.#pollsToSkip > 0) {
+      this.#pollsToSkip -= 1;
       return;
     }
     const nowMs = this.#loop.nowMs();
     // Poll only in a rapid exchange. After an idle period, as between heartbeats, latency does not
     // matter.
-    if (nowMs - this.#lastReceivedMs > POLL_MS) return;
-    this.#untilMs = nowMs + POLL_MS;
+    if (nowMs - this.#lastReceivedMs > POLL_DURATION_MS) return;
+    this.#pollDeadlineMs = nowMs + POLL_DURATION_MS;
     this.#turnsLeft = TURNS_MAX;
     this.#schedule();
   }
 
   /** Call when data arrives. */
   dataReceived(): void {
-    if (this.#untilMs !== null) this.#misses = Math.max(0, this.#misses - 1 / HITS_PER_MISS);
-    this.#untilMs = null;
-    if (this.#waitsToSkip === 0) this.#lastReceivedMs = this.#loop.nowMs();
+    if (this.#pollDeadlineMs !== null) {
+      this.#misses = Math.max(0, this.#misses - 1 / SUCCESSES_TO_CANCEL_MISS);
+    }
+    this.#pollDeadlineMs = null;
+    if (this.#pollsToSkip === 0) this.#lastReceivedMs = this.#loop.nowMs();
   }
 
   #schedule(): void {
-    if (!this.#isScheduled) this.#loop.soon(this.#turn);
+    if (!this.#isScheduled) this.#loop.soon(this.#onLoopTurn);
     this.#isScheduled = true;
   }
 
-  readonly #turn = (): void => {
+  readonly #onLoopTurn = (): void => {
     this.#isScheduled = false;
-    if (this.#untilMs === null) return;
+    if (this.#pollDeadlineMs === null) return;
     this.#turnsLeft -= 1;
-    if (this.#turnsLeft > 0 && this.#loop.nowMs() < this.#untilMs) {
+    if (this.#turnsLeft > 0 && this.#loop.nowMs() < this.#pollDeadlineMs) {
       this.#schedule();
       return;
     }
-    this.#untilMs = null;
+    this.#pollDeadlineMs = null;
     this.#misses = Math.min(this.#misses + 1, MISSES_MAX);
-    if (this.#misses > MISSES_TOLERATED) this.#waitsToSkip = Math.round(2 ** this.#misses);
+    if (this.#misses > MISSES_TOLERATED) this.#pollsToSkip = Math.round(2 ** this.#misses);
   };
 }

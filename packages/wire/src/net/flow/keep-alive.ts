@@ -40,7 +40,7 @@ export class KeepAlive {
   #lastReceivedAt: number;
   /** Null while writes are not blocked. */
   #blockedSince: number | null = null;
-  #nonce = 0;
+  #awaitedNonce = 0;
   #pingSentAt: number | null = null;
   /** Whether the outstanding Ping rechecks an unexpectedly long round trip. */
   #isRemeasuring = false;
@@ -53,7 +53,7 @@ export class KeepAlive {
     this.#lastReceivedAt = this.#lastTickAt;
     this.#connection = connection;
     this.#timer = stack.after(options.intervalMs, () => this.#tick());
-    this.#ping();
+    this.#pingUnlessOutstanding();
   }
 
   /** Time since the last sign of life, excluding stalls of this process. */
@@ -85,7 +85,7 @@ export class KeepAlive {
    * counts: it means that the awaited Pong was lost.
    */
   pongReceived(nonce: number): void {
-    if (this.#pingSentAt === null || nonce < this.#nonce) return;
+    if (this.#pingSentAt === null || nonce < this.#awaitedNonce) return;
     const sampleMs = this.#stack.nowMs() - this.#pingSentAt;
     this.#pingSentAt = null;
     const expectedMaxMs =
@@ -95,7 +95,7 @@ export class KeepAlive {
     // Measure an outlier again: a Pong delayed by a partition or a process pause reflects the
     // outage, not the link.
     this.#isRemeasuring = !this.#isRemeasuring && sampleMs > expectedMaxMs;
-    if (this.#isRemeasuring) this.#ping();
+    if (this.#isRemeasuring) this.#pingUnlessOutstanding();
     else this.roundTripMs = sampleMs;
   }
 
@@ -103,7 +103,7 @@ export class KeepAlive {
   pingNow(): void {
     this.#isRemeasuring = false;
     this.#pingSentAt = null;
-    this.#ping();
+    this.#pingUnlessOutstanding();
   }
 
   stop(): void {
@@ -128,7 +128,7 @@ export class KeepAlive {
       // the current poll phase, and the second polls every socket again.
       this.#stack.soon(() => this.#stack.soon(() => this.#notifyIfOverdue()));
     } else {
-      this.#ping();
+      this.#pingUnlessOutstanding();
     }
   }
 
@@ -140,9 +140,9 @@ export class KeepAlive {
     return Math.max(this.silentMs, this.writeBlockedMs) >= this.#options.silenceMs;
   }
 
-  #ping(): void {
+  #pingUnlessOutstanding(): void {
     if (this.#pingSentAt !== null) return;
     this.#pingSentAt = this.#stack.nowMs();
-    this.#nonce = this.#connection.ping();
+    this.#awaitedNonce = this.#connection.ping();
   }
 }

@@ -4,16 +4,16 @@ import { unclearedBytes } from "../../protocol/bytes.ts";
  * A frame below this size may be a view into the encoder's shared output buffer. Keeping such a
  * frame keeps that whole buffer from being garbage collected.
  */
-const SHARED_BUFFER_BELOW_BYTES: number = 32 * 1024;
+const UNSHARED_FRAME_MIN_BYTES: number = 32 * 1024;
 
 /** The size of the blocks into which `addLongLived` copies small frames. */
-const BLOCK_BYTES: number = 8 * 1024;
+const COPY_BLOCK_BYTES: number = 8 * 1024;
 
 /**
  * Frames below this size are concatenated: one small copy costs less than one more buffer in a
  * `writev` call.
  */
-const CONCAT_BELOW_BYTES = 1024;
+const SMALL_FRAME_LIMIT_BYTES = 1024;
 
 /**
  * Taken frames leave empty slots at the front of the array. These are removed once there are this
@@ -27,7 +27,7 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 export class OutgoingFrames {
   #frames: Uint8Array[] = [];
   /** Index of the first frame that has not been taken. */
-  #first = 0;
+  #headIndex = 0;
   #sizeBytes = 0;
   /**
    * The tail of the queue is bytes [#tailStart, #tailEnd) of this buffer. A frame that directly
@@ -47,7 +47,7 @@ export class OutgoingFrames {
   /** Adds the bytes in [`start`, `end`). */
   add(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (bytes !== this.#tailBuffer || start !== this.#tailEnd) {
-      this.#finishTail();
+      this.#moveTailToFrames();
       this.#tailBuffer = bytes;
       this.#tailStart = start;
     }
@@ -60,23 +60,23 @@ export class OutgoingFrames {
    * they retain only about their own size in memory.
    */
   addLongLived(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
-    if (end - start >= SHARED_BUFFER_BELOW_BYTES) return this.add(bytes, start, end);
-    for (let at = start; at < end;) {
+    if (end - start >= UNSHARED_FRAME_MIN_BYTES) return this.add(bytes, start, end);
+    for (let sourceOffset = start; sourceOffset < end;) {
       if (this.#blockUsedBytes === this.#copyBlock.length) {
-        this.#copyBlock = unclearedBytes(BLOCK_BYTES);
+        this.#copyBlock = unclearedBytes(COPY_BLOCK_BYTES);
         this.#blockUsedBytes = 0;
       }
-      const from = this.#blockUsedBytes;
+      const blockOffset = this.#blockUsedBytes;
       const copiedBytes = (Buffer.prototype as Buffer).copy.call(
         bytes,
         this.#copyBlock,
-        from,
-        at,
+        blockOffset,
+        sourceOffset,
         end,
       );
       this.#blockUsedBytes += copiedBytes;
-      this.add(this.#copyBlock, from, this.#blockUsedBytes);
-      at += copiedBytes;
+      this.add(this.#copyBlock, blockOffset, this.#blockUsedBytes);
+      sourceOffset += copiedBytes;
     }
   }
 
@@ -85,21 +85,21 @@ export class OutgoingFrames {
    * small ones as one buffer. A frame that crosses the limit is split without a copy.
    */
   take(maxBytes: number = Infinity): Uint8Array[] {
-    this.#finishTail();
+    this.#moveTailToFrames();
     const frames = this.#sizeBytes <= maxBytes ? this.#takeAll() : this.#takeSome(maxBytes);
     return frames.length <= 1 ? frames : concatSmallFrames(frames);
   }
 
   clear(): void {
-    this.#finishTail();
+    this.#moveTailToFrames();
     this.#frames = [];
-    this.#first = 0;
+    this.#headIndex = 0;
     this.#sizeBytes = 0;
     this.#copyBlock = NO_BYTES;
     this.#blockUsedBytes = 0;
   }
 
-  #finishTail(): void {
+  #moveTailToFrames(): void {
     const tail = this.#tailBuffer;
     const tailBytes = this.#tailEnd - this.#tailStart;
     if (tailBytes > 0) {
@@ -113,7 +113,7 @@ export class OutgoingFrames {
   }
 
   #takeAll(): Uint8Array[] {
-    const frames = this.#first === 0 ? this.#frames : this.#frames.slice(this.#first);
+    const frames = this.#headIndex === 0 ? this.#frames : this.#frames.slice(this.#headIndex);
     this.clear();
     return frames;
   }
@@ -121,23 +121,23 @@ export class OutgoingFrames {
   #takeSome(maxBytes: number): Uint8Array[] {
     const taken: Uint8Array[] = [];
     let remainingBytes = maxBytes;
-    for (let frame = this.#frames[this.#first]; frame !== undefined && remainingBytes > 0;) {
+    for (let frame = this.#frames[this.#headIndex]; frame !== undefined && remainingBytes > 0;) {
       if (frame.byteLength > remainingBytes) {
         taken.push(frame.subarray(0, remainingBytes));
-        this.#frames[this.#first] = frame.subarray(remainingBytes);
+        this.#frames[this.#headIndex] = frame.subarray(remainingBytes);
         remainingBytes = 0;
       } else {
         taken.push(frame);
         remainingBytes -= frame.byteLength;
-        this.#frames[this.#first] = NO_BYTES;
-        this.#first += 1;
-        frame = this.#frames[this.#first];
+        this.#frames[this.#headIndex] = NO_BYTES;
+        this.#headIndex += 1;
+        frame = this.#frames[this.#headIndex];
       }
     }
     this.#sizeBytes -= maxBytes - remainingBytes;
-    if (this.#first >= CONSUMED_SLOTS_MAX) {
-      this.#frames.splice(0, this.#first);
-      this.#first = 0;
+    if (this.#headIndex >= CONSUMED_SLOTS_MAX) {
+      this.#frames.splice(0, this.#headIndex);
+      this.#headIndex = 0;
     }
     return taken;
   }
@@ -145,7 +145,7 @@ export class OutgoingFrames {
 
 /** Returns `frame`, or a copy if it may be a view that retains a much larger buffer. */
 export function ownedFrame(frame: Uint8Array): Uint8Array {
-  if (frame.length >= SHARED_BUFFER_BELOW_BYTES) return frame;
+  if (frame.length >= UNSHARED_FRAME_MIN_BYTES) return frame;
   const copy = unclearedBytes(frame.length);
   copy.set(frame);
   return copy;
@@ -155,7 +155,7 @@ function concatSmallFrames(frames: readonly Uint8Array[]): Uint8Array[] {
   const joined: Uint8Array[] = [];
   let smallFrames: Uint8Array[] = [];
   for (const frame of frames) {
-    if (frame.byteLength < CONCAT_BELOW_BYTES) {
+    if (frame.byteLength < SMALL_FRAME_LIMIT_BYTES) {
       smallFrames.push(frame);
     } else {
       pushConcatenated(smallFrames, joined);

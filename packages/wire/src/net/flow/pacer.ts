@@ -17,35 +17,35 @@ export interface PacedConnection {
 }
 
 /**
- * Holds back the frames that exceed the {@link SendWindow}, in order, and sends large ones in fragments.
- * The backlog waits here and not in the socket, so urgent frames can overtake it.
+ * Holds back the frames that exceed the {@link SendWindow}, in order, and sends large ones in
+ * fragments. The backlog waits here and not in the socket, so urgent frames can overtake it.
  */
 export class Pacer {
   readonly #connection: PacedConnection;
   readonly #window: SendWindow;
   /** Measures how long our event loop was blocked between incoming Pings. */
-  readonly #pingStalls: LoopStalls;
+  readonly #stallsBetweenPings: LoopStalls;
   /** Measures how long our event loop was blocked between incoming Pongs. */
-  readonly #pongStalls: LoopStalls;
+  readonly #stallsBetweenPongs: LoopStalls;
   readonly #backlog = new OutgoingFrames();
   /** Size of each frame in the backlog. */
   #frameSizes: number[] = [];
   /** Bytes of the first frame that were already sent as fragments. */
-  #fragmentedBytes = 0;
+  #firstFrameSentBytes = 0;
   /**
    * How many more bytes of the current frame `write` expects. A frame may be written in several
    * parts.
    */
-  #expectedBytes = 0;
+  #remainingFrameBytes = 0;
   /** Whether the frame that is being written goes straight to the connection. */
   #bypassesBacklog = false;
-  #isSuspended = false;
+  #isPacingSuspended = false;
 
   constructor(stack: NetworkStack, connection: PacedConnection) {
     this.#connection = connection;
     this.#window = new SendWindow(stack);
-    this.#pingStalls = new LoopStalls(stack);
-    this.#pongStalls = new LoopStalls(stack);
+    this.#stallsBetweenPings = new LoopStalls(stack);
+    this.#stallsBetweenPongs = new LoopStalls(stack);
   }
 
   get backlogBytes(): number {
@@ -54,7 +54,7 @@ export class Pacer {
 
   /** Bytes in the backlog, excluding the frame that is being sent. */
   get bytesBehindCurrentFrame(): number {
-    return this.backlogBytes - ((this.#frameSizes[0] ?? 0) - this.#fragmentedBytes);
+    return this.backlogBytes - ((this.#frameSizes[0] ?? 0) - this.#firstFrameSentBytes);
   }
 
   /** The latest round-trip time, including queueing delay. */
@@ -69,11 +69,11 @@ export class Pacer {
 
   /** Accepts a frame, or its parts in order. The first part must hold the whole length prefix. */
   write(bytes: Uint8Array, start: number, end: number): void {
-    if (this.#expectedBytes === 0) this.#beginFrame(frameBytesAt(bytes, start));
-    this.#expectedBytes -= end - start;
+    if (this.#remainingFrameBytes === 0) this.#beginFrame(frameBytesAt(bytes, start));
+    this.#remainingFrameBytes -= end - start;
     if (this.#bypassesBacklog) this.#transmit(bytes, start, end);
     else this.#backlog.addLongLived(bytes, start, end);
-    if (this.#expectedBytes === 0) this.#pump();
+    if (this.#remainingFrameBytes === 0) this.#sendBacklogAndPings();
   }
 
   /** Sends a small frame at once, ahead of the backlog. */
@@ -92,41 +92,41 @@ export class Pacer {
    * does not mistake them for network delay.
    */
   pongFor(nonce: number): Pong {
-    return { type: "Pong", nonce, busyMs: this.#pingStalls.takeStallMs() };
+    return { type: "Pong", nonce, busyMs: this.#stallsBetweenPings.takeStallMs() };
   }
 
   /** A Pong arrived. Returns whether it acknowledges anything new. */
   onPong({ nonce, busyMs = 0 }: Pong): boolean {
-    this.#window.recordStall(busyMs + this.#pongStalls.takeStallMs());
-    const bytes = this.#window.onPong(nonce);
-    this.#pump();
-    return bytes > 0;
+    this.#window.recordStall(busyMs + this.#stallsBetweenPongs.takeStallMs());
+    const ackedBytes = this.#window.onPong(nonce);
+    this.#sendBacklogAndPings();
+    return ackedBytes > 0;
   }
 
   /** While suspended, everything is written at once and only the socket applies backpressure. */
   setSuspended(isSuspended: boolean): void {
-    this.#isSuspended = isSuspended;
-    this.#pump();
+    this.#isPacingSuspended = isSuspended;
+    this.#sendBacklogAndPings();
   }
 
   /** Drops the backlog, including the rest of a partly sent frame. */
   discard(): void {
     this.#backlog.clear();
     this.#frameSizes = [];
-    this.#fragmentedBytes = 0;
+    this.#firstFrameSentBytes = 0;
   }
 
   #beginFrame(frameBytes: number): void {
-    this.#expectedBytes = frameBytes;
+    this.#remainingFrameBytes = frameBytes;
     this.#bypassesBacklog = this.#frameSizes.length === 0 && this.#canSendWhole(frameBytes);
     if (!this.#bypassesBacklog) this.#frameSizes.push(frameBytes);
   }
 
   #canSendWhole(frameBytes: number): boolean {
-    return this.#isSuspended || this.#window.canSendWhole(frameBytes);
+    return this.#isPacingSuspended || this.#window.canSendWhole(frameBytes);
   }
 
-  #pump(): void {
+  #sendBacklogAndPings(): void {
     do this.#pingIfDue();
     while (this.#sendNext());
   }
@@ -134,26 +134,26 @@ export class Pacer {
   #sendNext(): boolean {
     const frameBytes = this.#frameSizes[0];
     if (frameBytes === undefined) return false;
-    if (this.#fragmentedBytes === 0 && this.#canSendWhole(frameBytes)) {
+    if (this.#firstFrameSentBytes === 0 && this.#canSendWhole(frameBytes)) {
       for (const part of this.#backlog.take(frameBytes)) this.#transmit(part, 0, part.length);
-    } else if (this.#window.isFull && !this.#isSuspended) {
+    } else if (this.#window.isFull && !this.#isPacingSuspended) {
       return false;
     } else {
-      this.#sendFragments(frameBytes - this.#fragmentedBytes);
-      if (this.#fragmentedBytes < frameBytes) return true;
+      this.#sendFragments(frameBytes - this.#firstFrameSentBytes);
+      if (this.#firstFrameSentBytes < frameBytes) return true;
     }
     this.#frameSizes.shift();
-    this.#fragmentedBytes = 0;
+    this.#firstFrameSentBytes = 0;
     return true;
   }
 
   #sendFragments(leftBytes: number): void {
-    const bytesPerPing = this.#isSuspended ? Infinity : this.#window.bytesPerPing;
+    const bytesPerPing = this.#isPacingSuspended ? Infinity : this.#window.bytesPerPing;
     const roundTripMs = Math.round(this.roundTripMs);
     for (const data of this.#backlog.take(Math.min(leftBytes, bytesPerPing, FRAGMENT_MAX_BYTES))) {
-      const isFirst = this.#fragmentedBytes === 0;
+      const isFirst = this.#firstFrameSentBytes === 0;
       encodeFrameParts({ type: "Fragment", isFirst, roundTripMs, data }, this.#transmit);
-      this.#fragmentedBytes += data.length;
+      this.#firstFrameSentBytes += data.length;
     }
   }
 

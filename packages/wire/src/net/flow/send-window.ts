@@ -4,9 +4,9 @@ import type { NetworkStack } from "../network-stack.ts";
  * The window after an idle period. Small enough that a leader's first burst to six followers fits
  * into an election timeout at 4 Mbit/s.
  */
-const INITIAL_BYTES: number = 16 * 1024;
-const MIN_BYTES: number = 8 * 1024;
-const MAX_BYTES: number = 32 * 1024 * 1024;
+const INITIAL_WINDOW_BYTES: number = 16 * 1024;
+const MIN_WINDOW_BYTES: number = 8 * 1024;
+const MAX_WINDOW_BYTES: number = 32 * 1024 * 1024;
 
 /** The queueing delay that a connection may cause: a small part of the default election timeout. */
 const TARGET_DELAY_MS = 40;
@@ -15,16 +15,16 @@ const TARGET_DELAY_MS = 40;
  * Each connection may queue this many bytes beyond the target delay. The fixed allowance helps a
  * slow connection more than a fast one, so connections that share a link converge on equal shares.
  */
-const FAIR_SHARE_BYTES: number = 4 * 1024;
+const QUEUE_ALLOWANCE_BYTES: number = 4 * 1024;
 
 /**
  * The count of recently acknowledged bytes decays exponentially. Its time constant is the
  * round-trip time plus this value.
  */
-const RECENT_MS = 100;
+const THROUGHPUT_DECAY_MS = 100;
 
 /** After this long, a network queue that this process caused is assumed to have drained. */
-const DRAINED_MS = 500;
+const QUEUE_DRAIN_MS = 500;
 
 /** To notice an idle period, the clock is read each time this many more bytes have been sent. */
 const IDLE_CHECK_BYTES: number = 4 * 1024;
@@ -55,15 +55,15 @@ interface PendingPing {
 const lastQueueingAtMs = new WeakMap<NetworkStack, number>();
 
 /**
- * How many bytes a connection may have in flight. TCP alone fills the socket buffer and the queue of the
- * slowest router, and heartbeats then wait there for seconds or are dropped. This window grows while
- * round trips stay near their minimum and shrinks when they do not, which keeps the link busy and its
- * queue short (docs/internals/decisions/0018-bulk-data-is-paced.md).
+ * How many bytes a connection may have in flight. TCP alone fills the socket buffer and the queue
+ * of the slowest router, and heartbeats then wait there for seconds or are dropped. This window
+ * grows while round trips stay near their minimum and shrinks when they do not, which keeps the
+ * link busy and its queue short (docs/internals/decisions/0018-bulk-data-is-paced.md).
  */
 export class SendWindow {
   readonly #stack: NetworkStack;
   readonly #pendingPings: PendingPing[] = [];
-  #sizeBytes = INITIAL_BYTES;
+  #sizeBytes = INITIAL_WINDOW_BYTES;
   #sentBytes = 0;
   #sentBytesAtLastPing = 0;
   #acknowledgedBytes = 0;
@@ -109,7 +109,7 @@ export class SendWindow {
   canSendWhole(bytes: number): boolean {
     if (this.#sentBytes + bytes >= this.#idleCheckAtBytes) {
       this.#idleCheckAtBytes = this.#sentBytes + IDLE_CHECK_BYTES;
-      this.#decay(this.#stack.nowMs());
+      this.#decayThroughput(this.#stack.nowMs());
       this.#resize(this.#sizeBytes);
     }
     if (this.inFlightBytes + bytes <= this.#sizeBytes) return true;
@@ -150,10 +150,10 @@ export class SendWindow {
     const nowMs = this.#stack.nowMs();
     const bytes = ping.offset - this.#acknowledgedBytes;
     this.#acknowledgedBytes = ping.offset;
-    this.#decay(nowMs);
+    this.#decayThroughput(nowMs);
     this.#recentlyAckedBytes += bytes;
-    this.#measure(ping, nowMs);
-    this.#resize(this.#sizeBytes + bytes * this.#gain());
+    this.#recordRoundTrip(ping, nowMs);
+    this.#resize(this.#sizeBytes + bytes * this.#growthPerAckedByte());
     return bytes;
   }
 
@@ -163,19 +163,19 @@ export class SendWindow {
    * process causes no queueing itself. Otherwise each of its connections would accept the others'
    * queueing as normal and enlarge its window, and the queue would keep growing.
    */
-  #measure({ sentAtMs, inFlightBytes, stallMs }: PendingPing, nowMs: number): void {
+  #recordRoundTrip({ sentAtMs, inFlightBytes, stallMs }: PendingPing, nowMs: number): void {
     const roundTripMs = nowMs - sentAtMs;
-    const isLightLoad = inFlightBytes <= 1.5 * MIN_BYTES;
-    const isDrained = sentAtMs - (lastQueueingAtMs.get(this.#stack) ?? -Infinity) > DRAINED_MS;
+    const isLightLoad = inFlightBytes <= 1.5 * MIN_WINDOW_BYTES;
+    const isDrained = sentAtMs - (lastQueueingAtMs.get(this.#stack) ?? -Infinity) > QUEUE_DRAIN_MS;
     this.#roundTripMs = roundTripMs;
     this.#stallMs = Math.min(stallMs, roundTripMs);
     this.#growthFactor = this.#stallMs >= LONG_STALL_MS && isDrained ? 4 : 2;
     this.#baseRoundTripMs =
       isLightLoad && isDrained ? roundTripMs : Math.min(this.#baseRoundTripMs, roundTripMs);
-    if (!isLightLoad && !this.#isPathClear()) lastQueueingAtMs.set(this.#stack, nowMs);
+    if (!isLightLoad && !this.#isQueueingNegligible()) lastQueueingAtMs.set(this.#stack, nowMs);
   }
 
-  #isPathClear(): boolean {
+  #isQueueingNegligible(): boolean {
     return this.roundTripMs - this.#baseRoundTripMs < TARGET_DELAY_MS / 4;
   }
 
@@ -183,16 +183,16 @@ export class SendWindow {
    * The change of the window size per acknowledged byte. The lower bound of -0.5 lets the window
    * shrink by at most half in one round trip.
    */
-  #gain(): number {
-    if (this.#isPathClear()) return this.#growthFactor - 1;
+  #growthPerAckedByte(): number {
+    if (this.#isQueueingNegligible()) return this.#growthFactor - 1;
     const targetRatio = (this.#baseRoundTripMs + TARGET_DELAY_MS) / this.roundTripMs;
-    const gain = targetRatio + FAIR_SHARE_BYTES / this.#sizeBytes - 1;
-    return Math.max(-0.5, Math.min(1, gain));
+    const growth = targetRatio + QUEUE_ALLOWANCE_BYTES / this.#sizeBytes - 1;
+    return Math.max(-0.5, Math.min(1, growth));
   }
 
-  #decay(nowMs: number): void {
+  #decayThroughput(nowMs: number): void {
     const elapsedMs = Math.max(0, nowMs - this.#lastDecayAtMs);
-    this.#recentlyAckedBytes *= Math.exp(-elapsedMs / (this.#roundTripMs + RECENT_MS));
+    this.#recentlyAckedBytes *= Math.exp(-elapsedMs / (this.#roundTripMs + THROUGHPUT_DECAY_MS));
     this.#lastDecayAtMs = nowMs;
   }
 
@@ -202,9 +202,12 @@ export class SendWindow {
    */
   #resize(wantedBytes: number): void {
     const throughputCapBytes = Math.max(
-      INITIAL_BYTES,
+      INITIAL_WINDOW_BYTES,
       this.#growthFactor * this.#recentlyAckedBytes,
     );
-    this.#sizeBytes = Math.max(MIN_BYTES, Math.min(wantedBytes, throughputCapBytes, MAX_BYTES));
+    this.#sizeBytes = Math.max(
+      MIN_WINDOW_BYTES,
+      Math.min(wantedBytes, throughputCapBytes, MAX_WINDOW_BYTES),
+    );
   }
 }

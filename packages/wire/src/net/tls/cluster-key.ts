@@ -64,11 +64,11 @@ export function pemBlocks(text: string, label: string): string[] | null {
   // time on some texts.
   for (const part of text.split(/-----BEGIN/u).slice(1)) {
     const blockLabel = /^ ([A-Z\d ]+)-----/u.exec(part)?.[1] ?? null;
-    const ending = `-----END ${blockLabel ?? ""}-----`;
-    const end = part.indexOf(ending);
+    const endMarker = `-----END ${blockLabel ?? ""}-----`;
+    const end = part.indexOf(endMarker);
     if (blockLabel === null || end < 0) return null;
     if (!blockLabel.endsWith(label)) continue;
-    const lines = `-----BEGIN${part.slice(0, end)}${ending}`.split(/\n/u);
+    const lines = `-----BEGIN${part.slice(0, end)}${endMarker}`.split(/\n/u);
     blocks.push(`${lines.map((line) => line.trim()).join("\n")}\n`);
   }
   return blocks;
@@ -100,7 +100,7 @@ export function parseClusterKey(text: string): ClusterKey {
     throw new ClusterKeyError("is not a cluster key: its CA has no name quorate://CLUSTER/admin");
   }
   const previous = roots.find((each) => !matchesPrivateKey(each));
-  const cross = certificates.find(
+  const crossCertificate = certificates.find(
     (each) => each.ca && matchesPrivateKey(each) && !roots.includes(each),
   );
   const admin = certificates.find((each) => !each.ca && matchesPrivateKey(each));
@@ -112,10 +112,10 @@ export function parseClusterKey(text: string): ClusterKey {
         [previous, admin].every(
           (each) => each !== undefined && parseAdminClusterId(each) === clusterId,
         ) &&
-        isSignedBy(cross, previous) &&
+        isSignedBy(crossCertificate, previous) &&
         isSignedBy(admin, signer));
   if (!isConsistent) throw new ClusterKeyError("is damaged: its certificates do not fit together");
-  const chain = cross?.toString() ?? "";
+  const chain = crossCertificate?.toString() ?? "";
   const parsed = {
     clusterId,
     ca: [signer, previous].flatMap((each) => each?.toString() ?? []),
@@ -137,8 +137,8 @@ function readBlocks(text: string): { certificates: X509Certificate[]; privateKey
   if (certificates === null || keys === null) throw new ClusterKeyError("is cut short");
   const [key] = keys;
   if (key === undefined || keys.length > 1) {
-    const count = keys.length === 0 ? "no private key" : "several private keys";
-    throw new ClusterKeyError(`is not a cluster key: it has ${count}`);
+    const keyCountText = keys.length === 0 ? "no private key" : "several private keys";
+    throw new ClusterKeyError(`is not a cluster key: it has ${keyCountText}`);
   }
   const { X509Certificate, createPrivateKey } = crypto();
   try {

@@ -12,7 +12,7 @@ const STARTS_PER_TURN = 2;
  * alone is not enough: clients could start many handshakes over time, and then finish them all in
  * the same turn.
  */
-const RUNNING_MAX = 48;
+const NON_MEMBER_RUNNING_MAX = 48;
 const RUNNING_PER_HOST_MAX = 16;
 
 /** A TLS handshake that a socket has asked for. */
@@ -23,23 +23,23 @@ export interface QueuedHandshake {
   start(): void;
 }
 
-interface Host {
+interface HostHandshakes {
   readonly waiting: Set<QueuedHandshake>;
   readonly running: Set<QueuedHandshake>;
 }
 
 /** Starts a few TLS handshakes in each turn of the event loop, serving remote addresses round-robin. */
 export class HandshakeQueue {
-  readonly #hosts = new Map<string, Host>();
+  readonly #hosts = new Map<string, HostHandshakes>();
   /**
    * The round-robin order of addresses. An address stays in it while it has a waiting or running
    * handshake.
    */
-  readonly #roundRobin: FairQueue<Host>;
+  readonly #roundRobin: FairQueue<HostHandshakes>;
   #nonMembersRunning = 0;
 
   constructor(stack: NetworkStack) {
-    this.#roundRobin = new FairQueue(stack, () => this.#startSome());
+    this.#roundRobin = new FairQueue(stack, () => this.#startBatch());
   }
 
   add(handshake: QueuedHandshake): void {
@@ -63,7 +63,7 @@ export class HandshakeQueue {
     if (this.#roundRobin.size > 0) this.#roundRobin.schedule();
   }
 
-  #startSome(): void {
+  #startBatch(): void {
     for (let count = 0; count < STARTS_PER_TURN; count += 1) {
       if (!this.#startNext(true) && !this.#startNext(false)) return;
     }
@@ -71,7 +71,7 @@ export class HandshakeQueue {
   }
 
   #startNext(isMember: boolean): boolean {
-    if (!isMember && this.#nonMembersRunning >= RUNNING_MAX) return false;
+    if (!isMember && this.#nonMembersRunning >= NON_MEMBER_RUNNING_MAX) return false;
     const [host] = this.#roundRobin.take(
       ({ waiting: [first], running }) =>
         first?.isMember === isMember && running.size < RUNNING_PER_HOST_MAX,

@@ -34,20 +34,22 @@ const NO_RENEGOTIATION = 0x4000_0000;
  * Restricts TLS 1.2 to what TLS 1.3 guarantees: forward secrecy, AEAD and no renegotiation. The
  * cipher list does not affect TLS 1.3.
  */
-const TLS_12: SecureContextOptions = {
+const TLS_12_OPTIONS: SecureContextOptions = {
   minVersion: "TLSv1.2",
   ciphers: "ECDHE+AESGCM:ECDHE+CHACHA20",
   secureOptions: NO_TICKET | NO_RENEGOTIATION,
 };
 
 /** Matches the errors that the TLS library reports when the server replies in plaintext. */
-const NOT_TLS = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|InvalidContentType/iu;
+const PLAINTEXT_REPLY_ERROR_PATTERN =
+  /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|InvalidContentType/iu;
 
 /**
  * Error codes for a certificate chain that cannot be verified. Deno reports them only in
  * `error.code`, not in `authorizationError`.
  */
-const UNVERIFIED = /^(?:CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|INVALID_PURPOSE$)/u;
+const UNVERIFIED_CHAIN_CODE_PATTERN =
+  /^(?:CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|INVALID_PURPOSE$)/u;
 
 const CHAIN_LENGTH_MAX = 10;
 
@@ -59,9 +61,10 @@ const contexts = new WeakMap<TlsMaterial, SecureContext>();
 
 function toContextOptions({ ca, cert, key, crl }: TlsMaterial): SecureContextOptions {
   // Split the revocation lists, because Node.js reads only the first one in a string.
-  const lists = crl?.match(/-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/gu) ?? crl;
+  const revocationLists =
+    crl?.match(/-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/gu) ?? crl;
   // Pass `ca` as an array: given an empty string, Node.js would trust the public CAs.
-  return { ca: [ca], cert, key, crl: lists, minVersion: "TLSv1.3" };
+  return { ca: [ca], cert, key, crl: revocationLists, minVersion: "TLSv1.3" };
 }
 
 /** Connects, and holds back what is written until the server's certificate has been accepted. */
@@ -96,12 +99,14 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
   });
   socket.once("error", (error: NodeJS.ErrnoException) => {
     // Node.js sets `authorizationError` to a string code, although its declared type is Error.
-    const code: unknown = UNVERIFIED.test(error.code ?? "")
+    const code: unknown = UNVERIFIED_CHAIN_CODE_PATTERN.test(error.code ?? "")
       ? error.code
       : socket.authorizationError;
     if (typeof code === "string") {
       dial.onFailed(serverCertificateError(address, rejectionFrom(code)));
-    } else if (NOT_TLS.test(`${error.code} ${error.message.replaceAll(" ", "_")}`)) {
+    } else if (
+      PLAINTEXT_REPLY_ERROR_PATTERN.test(`${error.code} ${error.message.replaceAll(" ", "_")}`)
+    ) {
       dial.onFailed(plaintextServerError(address));
     }
   });
@@ -124,7 +129,7 @@ export class TlsAcceptor {
     // Certificates are checked after the handshake: a password client has none, and a client with a
     // bad one should get a HelloRefused that says why.
     const options: TlsOptions = {
-      ...this.#options(),
+      ...this.#contextOptions(),
       requestCert: true,
       rejectUnauthorized: false,
     };
@@ -145,14 +150,14 @@ export class TlsAcceptor {
     const material = this.#setup.material();
     if (material !== this.#material) {
       this.#material = material;
-      this.#server.setSecureContext(this.#options());
+      this.#server.setSecureContext(this.#contextOptions());
     }
     this.#server.emit("connection", socket);
   }
 
-  #options(): SecureContextOptions {
+  #contextOptions(): SecureContextOptions {
     const options = { ...toContextOptions(this.#material), secureOptions: NO_TICKET };
-    return this.#setup.allowsTls12 === true ? { ...options, ...TLS_12 } : options;
+    return this.#setup.allowsTls12 === true ? { ...options, ...TLS_12_OPTIONS } : options;
   }
 }
 
@@ -172,7 +177,7 @@ function readPeerCertificate(
   if (!socket.authorized) {
     return { identity: null, ...rejectionFrom(String(socket.authorizationError)) };
   }
-  const { subjectaltname = "", subject, serialNumber = "", valid_to: end = "" } = certificate;
+  const { subjectaltname = "", subject, serialNumber = "", valid_to: validTo = "" } = certificate;
   // Splitting is safe: Node.js quotes and escapes a name that contains a comma, so one name cannot
   // pose as two.
   const uris = subjectaltname.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
@@ -187,7 +192,7 @@ function readPeerCertificate(
   }
   const serial = plainSerial(serialNumber) ?? "";
   const validFromMs = Date.parse(certificate.valid_from ?? "");
-  const identity = { ...holder, serial, validFromMs, expiresAtMs: Date.parse(end) };
+  const identity = { ...holder, serial, validFromMs, expiresAtMs: Date.parse(validTo) };
   return { identity, chain: readChain(certificate) };
 }
 
@@ -199,9 +204,9 @@ function userFromCommonName(
   return isUser ? { kind: "user", clusterId, name } : null;
 }
 
-function readChain(first: Partial<DetailedPeerCertificate>): Uint8Array[] {
+function readChain(leafCertificate: Partial<DetailedPeerCertificate>): Uint8Array[] {
   const chain: Uint8Array[] = [];
-  let link: Partial<DetailedPeerCertificate> | undefined = first;
+  let link: Partial<DetailedPeerCertificate> | undefined = leafCertificate;
   while (link?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX) {
     chain.push(link.raw);
     // The chain ends at the root CA, which is its own issuer.

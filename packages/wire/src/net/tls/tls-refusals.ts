@@ -18,7 +18,7 @@ export const TLS_REQUIRED: HelloRefused = {
   needsTls: true,
 };
 
-const PROBLEMS: Readonly<Record<CertificateFailure, string>> = {
+const FAILURE_DESCRIPTIONS: Readonly<Record<CertificateFailure, string>> = {
   untrusted: "is not signed by a trusted CA",
   expired: "has expired",
   notYetValid: "is not valid yet",
@@ -58,7 +58,7 @@ export function checkCallerCertificate(
   hello: Hello,
 ): HelloRefused | null {
   if (hello.role !== "peer") return refuseClient(certificate, clusterId);
-  const rejection = checkNode(certificate, clusterId, hello.from);
+  const rejection = checkNodeCertificate(certificate, clusterId, hello.from);
   return rejection === null ? null : createRefusal(`the certificate of ${hello.from}`, rejection);
 }
 
@@ -70,7 +70,7 @@ export function refuseClient(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,
 ): HelloRefused | null {
-  const rejection = certificate === undefined ? null : checkCluster(certificate, clusterId);
+  const rejection = certificate === undefined ? null : checkValidForCluster(certificate, clusterId);
   // The message omits the name in the client's hello, which identifies its program and not its
   // user.
   return rejection === null ? null : createRefusal("the certificate of the client", rejection);
@@ -80,24 +80,27 @@ export function refuseClient(
  * Checks that a certificate belongs to the node `id` of the cluster `clusterId`. A null `id`
  * accepts any node, and a null `clusterId` any cluster.
  */
-export function checkNode(
+export function checkNodeCertificate(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,
   id: string | null,
 ): Rejection | null {
   if (certificate === undefined) return { failure: "wrongIdentity", detail: "none was presented" };
-  const rejection = checkCluster(certificate, clusterId);
+  const rejection = checkValidForCluster(certificate, clusterId);
   if (rejection !== null || certificate.identity === null) return rejection;
-  if (isNode(certificate.identity, id)) return null;
+  if (identifiesNode(certificate.identity, id)) return null;
   const detail = `it names ${identityUri(certificate.identity)}, not ${id === null ? "a node" : `the node ${id}`}`;
   return { failure: "wrongIdentity", detail };
 }
 
-function isNode({ kind, name }: Identity, id: string | null): boolean {
+function identifiesNode({ kind, name }: Identity, id: string | null): boolean {
   return kind === "node" && (id === null || name === id || name === nameOfMember(id));
 }
 
-function checkCluster(certificate: RemoteCertificate, clusterId: string | null): Rejection | null {
+function checkValidForCluster(
+  certificate: RemoteCertificate,
+  clusterId: string | null,
+): Rejection | null {
   if (certificate.identity === null) return certificate;
   const actual = certificate.identity.clusterId;
   if (clusterId === null || actual === clusterId) return null;
@@ -105,7 +108,7 @@ function checkCluster(certificate: RemoteCertificate, clusterId: string | null):
 }
 
 function createRefusal(subject: string, { failure, detail }: Rejection): HelloRefused {
-  const message = `${subject} ${PROBLEMS[failure]} (${detail})`;
+  const message = `${subject} ${FAILURE_DESCRIPTIONS[failure]} (${detail})`;
   return { type: "HelloRefused", code: "certificate", message, remedy: REMEDIES[failure] };
 }
 

@@ -28,12 +28,12 @@ export function checkBodyFormat(body: Uint8Array, valuesMax: number = BODY_VALUE
  */
 export function findFirstTwoElements(body: Uint8Array): readonly [number, number, number] | null {
   const [format = 0] = body;
-  const first = format >= 0x92 && format <= 0x9f ? 1 : LONG_ARRAY_HEADER_BYTES.get(format);
-  if (first === undefined) return null;
+  const firstOffset = format >= 0x92 && format <= 0x9f ? 1 : LONG_ARRAY_HEADER_BYTES.get(format);
+  if (firstOffset === undefined) return null;
   try {
     const scanner = new FormatScanner(body, BODY_VALUES_MAX);
-    const second = scanner.skipValue(first, 1);
-    return [first, second, scanner.skipValue(second, 1)];
+    const secondOffset = scanner.skipValue(firstOffset, 1);
+    return [firstOffset, secondOffset, scanner.skipValue(secondOffset, 1)];
   } catch (error) {
     if (error instanceof DecodeError) return null;
     throw error;
@@ -58,7 +58,7 @@ class FormatScanner {
       throw new DecodeError("tooManyValues", `more than ${this.#valuesMax} values`);
     }
     const format = this.#body[at];
-    if (format === undefined) throw truncated();
+    if (format === undefined) throw truncatedError();
     if (format < 0x80 || format >= 0xe0) return at + 1;
     if (format < 0x90) return this.#skipMap(at + 1, format & 0x0f, depth);
     if (format < 0xa0) return this.#skipArray(at + 1, format & 0x0f, depth);
@@ -88,21 +88,21 @@ class FormatScanner {
         return this.#checkBounds(at + 8);
       case 0xc4: // bin 8
       case 0xd9: // str 8
-        return this.#checkBounds(at + 1 + this.#length(at, 1));
+        return this.#checkBounds(at + 1 + this.#readLength(at, 1));
       case 0xc5: // bin 16
       case 0xda: // str 16
-        return this.#checkBounds(at + 2 + this.#length(at, 2));
+        return this.#checkBounds(at + 2 + this.#readLength(at, 2));
       case 0xc6: // bin 32
       case 0xdb: // str 32
-        return this.#checkBounds(at + 4 + this.#length(at, 4));
+        return this.#checkBounds(at + 4 + this.#readLength(at, 4));
       case 0xdc: // array 16
-        return this.#skipArray(at + 2, this.#length(at, 2), depth);
+        return this.#skipArray(at + 2, this.#readLength(at, 2), depth);
       case 0xdd: // array 32
-        return this.#skipArray(at + 4, this.#length(at, 4), depth);
+        return this.#skipArray(at + 4, this.#readLength(at, 4), depth);
       case 0xde: // map 16
-        return this.#skipMap(at + 2, this.#length(at, 2), depth);
+        return this.#skipMap(at + 2, this.#readLength(at, 2), depth);
       case 0xdf: // map 32
-        return this.#skipMap(at + 4, this.#length(at, 4), depth);
+        return this.#skipMap(at + 4, this.#readLength(at, 4), depth);
       case 0xc1:
         throw new DecodeError("badFormat", "0xc1 is not a MessagePack format");
       default:
@@ -129,23 +129,23 @@ class FormatScanner {
 
   #checkKey(at: number): void {
     const format = this.#body[at];
-    if (format === undefined) throw truncated();
+    if (format === undefined) throw truncatedError();
     const isText = (format >= 0xa0 && format < 0xc0) || (format >= 0xd9 && format <= 0xdb);
     if (!isText) throw new DecodeError("badFormat", "a map key is not text");
   }
 
-  #length(at: number, width: 1 | 2 | 4): number {
+  #readLength(at: number, width: 1 | 2 | 4): number {
     let length = 0;
     for (let offset = 0; offset < width; offset += 1) {
       const byte = this.#body[at + offset];
-      if (byte === undefined) throw truncated();
+      if (byte === undefined) throw truncatedError();
       length = length * 256 + byte;
     }
     return length;
   }
 
   #checkBounds(end: number): number {
-    if (end > this.#body.length) throw truncated();
+    if (end > this.#body.length) throw truncatedError();
     return end;
   }
 }
@@ -156,6 +156,6 @@ function checkDepth(depth: number): void {
   }
 }
 
-function truncated(): DecodeError {
+function truncatedError(): DecodeError {
   return new DecodeError("truncated", "the bytes end inside a value");
 }

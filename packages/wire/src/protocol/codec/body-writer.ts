@@ -10,11 +10,11 @@ import { PackedField } from "./packed-field.ts";
 /**
  * A binary field of at least this size is sent without a copy. For smaller ones, a copy is cheaper.
  */
-const SHARED_BYTES_MIN: number = 64 * 1024;
+const ZERO_COPY_MIN_BYTES: number = 64 * 1024;
 const ARENA_BYTES: number = 64 * 1024;
 const ALIGNMENT_BYTES = 8;
-const BIN_16 = 0xc5;
-const BIN_32 = 0xc6;
+const MSGPACK_BIN_16 = 0xc5;
+const MSGPACK_BIN_32 = 0xc6;
 
 /**
  * msgpackr's output buffer. msgpackr only appends to it and never overwrites it, so a packed frame
@@ -50,8 +50,8 @@ export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uin
   const frameBytes = packFrameParts(fields, bodyMaxBytes, (bytes, start, end) => {
     parts.push(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start));
   });
-  const [first] = parts;
-  if (first?.length === frameBytes) return first;
+  const [firstPart] = parts;
+  if (firstPart?.length === frameBytes) return firstPart;
   const frame = unclearedBytes(frameBytes);
   let at = 0;
   for (const part of parts) {
@@ -62,30 +62,33 @@ export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uin
 }
 
 /**
- * Passes the bytes of {@link packFrame} to `take` in order, and returns their total size. The last
- * large binary field is not copied, so it must not be modified afterwards.
+ * Passes the bytes of {@link packFrame} to `emitPart` in order, and returns their total size. The
+ * last large binary field is not copied, so it must not be modified afterwards.
  *
  * @throws EncodeError like {@link packFrame}, before any part is passed.
  */
 export function packFrameParts(
   fields: readonly unknown[],
   bodyMaxBytes: number,
-  take: PartSink,
+  emitPart: PartSink,
 ): number {
-  const at = fields.findLastIndex(
+  const fieldIndex = fields.findLastIndex(
     (field) => isSentWithoutCopy(field) || field instanceof PackedField,
   );
-  const shared = at === -1 ? null : fields[at];
-  if (shared instanceof PackedField) {
-    return packWithPackedField(fields, at, shared, { bodyMaxBytes, take });
+  const zeroCopyField = fieldIndex === -1 ? null : fields[fieldIndex];
+  if (zeroCopyField instanceof PackedField) {
+    return packWithPackedField(fields, fieldIndex, zeroCopyField, { bodyMaxBytes, take: emitPart });
   }
-  if (isSentWithoutCopy(shared)) {
-    return packWithSharedBytes(fields, at, shared, { bodyMaxBytes, take });
+  if (isSentWithoutCopy(zeroCopyField)) {
+    return packWithZeroCopyField(fields, fieldIndex, zeroCopyField, {
+      bodyMaxBytes,
+      take: emitPart,
+    });
   }
   const arena = pack(fields);
   const { start, end } = arena;
   arena.writeUInt32BE(checkedBodyBytes(fields, end - start, bodyMaxBytes), start);
-  take(arena, start, end);
+  emitPart(arena, start, end);
   return end - start;
 }
 
@@ -108,33 +111,34 @@ export function packView(value: unknown): Uint8Array {
 }
 
 /**
- * Packs a frame without copying its large binary field, `shared`. The field's length is packed in
- * its place, as an integer. Changing that integer's first byte turns it into a MessagePack bin
- * header. The field's own bytes are passed to `take` right after that header.
+ * Packs a frame without copying its large binary field, `zeroCopyField`. The field's length is
+ * packed in its place, as an integer. Changing that integer's first byte turns it into a
+ * MessagePack bin header. The field's own bytes are passed to `emitPart` right after that header.
  */
-function packWithSharedBytes(
+function packWithZeroCopyField(
   fields: readonly unknown[],
-  at: number,
-  shared: Uint8Array | ByteParts,
-  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: PartSink },
+  fieldIndex: number,
+  zeroCopyField: Uint8Array | ByteParts,
+  { bodyMaxBytes, take: emitPart }: { readonly bodyMaxBytes: number; readonly take: PartSink },
 ): number {
-  const { byteLength } = shared;
-  const packed = fields.with(at, byteLength);
+  const { byteLength } = zeroCopyField;
+  const fieldsWithPlaceholder = fields.with(fieldIndex, byteLength);
   // Find where the packed length ends, by measuring the fields up to and including it. Measuring
   // back from the frame's end could be slow, because the later fields may hold thousands of values.
-  const headBytes = at === fields.length - 1 ? null : measureHead(packed, at + 1);
-  const arena = pack(packed);
+  const headBytes =
+    fieldIndex === fields.length - 1 ? null : measureHead(fieldsWithPlaceholder, fieldIndex + 1);
+  const arena = pack(fieldsWithPlaceholder);
   const { start, end } = arena;
   const frameBytes = end - start + byteLength;
   arena.writeUInt32BE(checkedBodyBytes(fields, frameBytes, bodyMaxBytes), start);
   const insertOffset = headBytes === null ? end : start + headBytes;
-  if (byteLength > 0xffff) arena[insertOffset - 5] = BIN_32;
-  else arena[insertOffset - 3] = BIN_16;
-  take(arena, start, insertOffset);
-  for (const part of shared instanceof ByteParts ? shared.parts : [shared]) {
-    take(part, 0, part.length);
+  if (byteLength > 0xffff) arena[insertOffset - 5] = MSGPACK_BIN_32;
+  else arena[insertOffset - 3] = MSGPACK_BIN_16;
+  emitPart(arena, start, insertOffset);
+  for (const part of zeroCopyField instanceof ByteParts ? zeroCopyField.parts : [zeroCopyField]) {
+    emitPart(part, 0, part.length);
   }
-  if (insertOffset < end) take(arena, insertOffset, end);
+  if (insertOffset < end) emitPart(arena, insertOffset, end);
   return frameBytes;
 }
 
@@ -144,18 +148,18 @@ function packWithSharedBytes(
  */
 function packWithPackedField(
   fields: readonly unknown[],
-  at: number,
+  fieldIndex: number,
   { bytes }: PackedField,
-  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: PartSink },
+  { bodyMaxBytes, take: emitPart }: { readonly bodyMaxBytes: number; readonly take: PartSink },
 ): number {
-  const tailBytes = measureFields(fields.slice(at + 1));
-  const arena = pack(fields.with(at, null));
+  const tailBytes = measureFields(fields.slice(fieldIndex + 1));
+  const arena = pack(fields.with(fieldIndex, null));
   const { start, end } = arena;
   const frameBytes = end - start - 1 + bytes.length;
   arena.writeUInt32BE(checkedBodyBytes(fields, frameBytes, bodyMaxBytes), start);
-  take(arena, start, end - tailBytes - 1);
-  take(bytes, 0, bytes.length);
-  if (tailBytes > 0) take(arena, end - tailBytes, end);
+  emitPart(arena, start, end - tailBytes - 1);
+  emitPart(bytes, 0, bytes.length);
+  if (tailBytes > 0) emitPart(arena, end - tailBytes, end);
   return frameBytes;
 }
 
@@ -187,12 +191,13 @@ function pack(value: unknown): Arena {
   // move its position back to the previous multiple. The bytes there are the tail of the previous
   // frame, so tell msgpackr to skip them. Frames then stay adjacent, and a connection can write
   // many as one buffer.
-  const used = packr.position % ALIGNMENT_BYTES;
-  packr.position -= used;
+  const previousFrameTailBytes = packr.position % ALIGNMENT_BYTES;
+  packr.position -= previousFrameTailBytes;
   try {
-    const options = REUSE_BUFFER_MODE | RESERVE_START_SPACE | (used + FRAME_PREFIX_BYTES);
+    const options =
+      REUSE_BUFFER_MODE | RESERVE_START_SPACE | (previousFrameTailBytes + FRAME_PREFIX_BYTES);
     const arena = packr.pack(value, options) as Arena;
-    arena.start += used;
+    arena.start += previousFrameTailBytes;
     // Discard a grown arena: msgpackr would allocate later ones at the same size, so every small
     // message would pin megabytes.
     if (arena.length > 2 * ARENA_BYTES) renewArena();
@@ -211,7 +216,7 @@ function renewArena(): void {
 function isSentWithoutCopy(field: unknown): field is Uint8Array | ByteParts {
   if (typeof field !== "object") return false;
   if (field instanceof ByteParts) return true;
-  return field instanceof Uint8Array && field.byteLength >= SHARED_BYTES_MIN;
+  return field instanceof Uint8Array && field.byteLength >= ZERO_COPY_MIN_BYTES;
 }
 
 function checkedBodyBytes(
@@ -225,10 +230,10 @@ function checkedBodyBytes(
   }
   // Too many values would make the receiver close the connection. Each takes at least one byte, so
   // small bodies need no count.
-  const values = bodyBytes > BODY_VALUES_MAX ? countValues(fields) : 0;
+  const valueCount = bodyBytes > BODY_VALUES_MAX ? countValues(fields) : 0;
   const valuesMax = valuesMaxOf(fields[0]);
-  if (values <= valuesMax) return bodyBytes;
-  throw new EncodeError("tooLarge", `a body of ${values} values, at most ${valuesMax}`);
+  if (valueCount <= valuesMax) return bodyBytes;
+  throw new EncodeError("tooLarge", `a body of ${valueCount} values, at most ${valuesMax}`);
 }
 
 /** Counts as the decoder does: every array, map, key and element. */

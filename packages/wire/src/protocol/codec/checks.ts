@@ -68,10 +68,10 @@ export function asIdentifierOrNull(value: unknown, field: string): string | null
   return value === null ? null : asIdentifier(value, field);
 }
 
-/** Text of at most `unitsMax` UTF-16 code units; may be empty. */
-export function asText(value: unknown, field: string, unitsMax: number): string {
-  if (typeof value !== "string" || value.length > unitsMax) {
-    throw badField(field, `text of at most ${unitsMax} UTF-16 code units`);
+/** Text of at most `maxCodeUnits` UTF-16 code units; may be empty. */
+export function asText(value: unknown, field: string, maxCodeUnits: number): string {
+  if (typeof value !== "string" || value.length > maxCodeUnits) {
+    throw badField(field, `text of at most ${maxCodeUnits} UTF-16 code units`);
   }
   return value;
 }
@@ -94,15 +94,19 @@ export function asName(value: unknown, field: string): string {
   return name;
 }
 
-/** One of the strings in `words`. */
-export function asEnum<T extends string>(value: unknown, field: string, words: readonly T[]): T {
-  const word = words.find((candidate) => candidate === value);
-  if (word === undefined) throw badField(field, `one of ${words.join(", ")}`);
-  return word;
+/** One of the strings in `allowedValues`. */
+export function asEnum<T extends string>(
+  value: unknown,
+  field: string,
+  allowedValues: readonly T[],
+): T {
+  const match = allowedValues.find((candidate) => candidate === value);
+  if (match === undefined) throw badField(field, `one of ${allowedValues.join(", ")}`);
+  return match;
 }
 
 /** An array whose elements are not validated yet. */
-export function asFields(value: unknown, field: string): readonly unknown[] {
+export function asUncheckedArray(value: unknown, field: string): readonly unknown[] {
   if (!Array.isArray(value)) throw badField(field, "an array");
   return value;
 }

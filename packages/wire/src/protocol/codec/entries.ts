@@ -18,14 +18,14 @@ import type { EntryKind, LogEntry } from "../log-entry.ts";
 import { ByteParts } from "./byte-parts.ts";
 
 const HEADER_BYTES = 25;
-const CHECKSUM_AT = 4;
+const CHECKSUM_OFFSET = 4;
 const CHECKSUMMED_FROM = 8;
-const INDEX_AT = 8;
-const TERM_AT = 16;
-const KIND_AT = 24;
+const INDEX_OFFSET = 8;
+const TERM_OFFSET = 16;
+const KIND_OFFSET = 24;
 const CHECKSUMMED_HEADER_BYTES = HEADER_BYTES - CHECKSUMMED_FROM;
 
-const KINDS: readonly EntryKind[] = ["noop", "command", "configuration"];
+const ENTRY_KINDS_BY_CODE: readonly EntryKind[] = ["noop", "command", "configuration"];
 
 /**
  * Loaded on first use, because loading zlib would slow down short CLI commands, and a client never
@@ -104,7 +104,7 @@ export function encodeEntriesInto(
  * Encodes like {@link encodeEntries}, but as a list of buffers that refer to the entries' data
  * instead of copying it. Returns null if the entries are too small to benefit.
  */
-export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
+export function encodeEntriesWithoutCopy(entries: readonly LogEntry[]): ByteParts | null {
   let dataBytes = 0;
   for (const { data } of entries) dataBytes += data.length;
   if (dataBytes <= entries.length * ZERO_COPY_MIN_BYTES) return null;
@@ -116,7 +116,7 @@ export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
     const checksum =
       checksumCache.get(entry) ??
       cacheChecksum(entry, checksumOf(entry.data, checksumOf(header.subarray(CHECKSUMMED_FROM))));
-    view.setUint32(CHECKSUM_AT, checksum);
+    view.setUint32(CHECKSUM_OFFSET, checksum);
     parts.push(header);
     if (entry.data.length > 0) parts.push(entry.data);
   }
@@ -134,7 +134,7 @@ export function visitRecords(
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at < bytes.byteLength;) {
     const entry = readRecord(bytes, view, at, true);
-    visit(entry, view.getUint32(at + CHECKSUM_AT));
+    visit(entry, view.getUint32(at + CHECKSUM_OFFSET));
     at += entryRecordBytes(entry);
   }
 }
@@ -166,7 +166,7 @@ export class EntryWriter {
     if (end > this.#bytes.length) this.#grow(Math.max(end, 2 * this.#bytes.length));
     this.#lastRecordStart = this.#end;
     this.#end = writeRecord(this.#bytes, this.#view, this.#end, entry);
-    return this.#view.getUint32(this.#lastRecordStart + CHECKSUM_AT);
+    return this.#view.getUint32(this.#lastRecordStart + CHECKSUM_OFFSET);
   }
 
   /** Undoes the last `add`. Only one can be undone. */
@@ -191,18 +191,18 @@ export class EntryWriter {
 }
 
 /**
- * Decodes records. The entries' data are views of `bytes`: copy them to keep them. `isChecked`
- * skips the checksums, for records that this process has already verified.
+ * Decodes records. The entries' data are views of `bytes`: copy them to keep them.
+ * `isAlreadyVerified` skips the checksums, for records that this process has already verified.
  *
  * @throws DecodeError if a record is incomplete (`truncated`), has a field out of range
  *   (`badField`), or fails its checksum (`badChecksum`).
  */
-export function decodeEntries(bytes: Uint8Array, isChecked = false): LogEntry[] {
+export function decodeEntries(bytes: Uint8Array, isAlreadyVerified = false): LogEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const entries: LogEntry[] = [];
   let at = 0;
   while (at < bytes.byteLength) {
-    const entry = readRecord(bytes, view, at, isChecked);
+    const entry = readRecord(bytes, view, at, isAlreadyVerified);
     entries.push(entry);
     at += entryRecordBytes(entry);
   }
@@ -215,9 +215,9 @@ export function decodeEntries(bytes: Uint8Array, isChecked = false): LogEntry[] 
  * Otherwise each has its own memory, so that keeping a large entry does not keep the others in
  * memory.
  */
-export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntry[] {
+export function decodeKeptEntries(bytes: Uint8Array, isAlreadyVerified = false): LogEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const entries = decodeEntries(bytes, isChecked);
+  const entries = decodeEntries(bytes, isAlreadyVerified);
   const hasLarge = entries.some(({ data }) => data.length >= LASTING_MIN_BYTES);
   const sharedCopy = hasLarge ? null : toRetainable(bytes);
   let at = 0;
@@ -225,7 +225,7 @@ export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntr
     const end = at + HEADER_BYTES + data.length;
     const ownedData = sharedCopy?.subarray(at + HEADER_BYTES, end) ?? toRetainable(data);
     const entry = { index, term, kind, data: ownedData };
-    cacheChecksum(entry, view.getUint32(at + CHECKSUM_AT));
+    cacheChecksum(entry, view.getUint32(at + CHECKSUM_OFFSET));
     at = end;
     return entry;
   });
@@ -241,9 +241,9 @@ function writeHeader(view: DataView, at: number, entry: LogEntry): number {
   }
   const end = at + entryRecordBytes(entry);
   view.setUint32(at, end - at - CHECKSUMMED_FROM);
-  writeUint64(view, at + INDEX_AT, entry.index);
-  writeUint64(view, at + TERM_AT, entry.term);
-  view.setUint8(at + KIND_AT, KINDS.indexOf(entry.kind));
+  writeUint64(view, at + INDEX_OFFSET, entry.index);
+  writeUint64(view, at + TERM_OFFSET, entry.term);
+  view.setUint8(at + KIND_OFFSET, ENTRY_KINDS_BY_CODE.indexOf(entry.kind));
   return end;
 }
 
@@ -253,11 +253,16 @@ function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEn
   const checksum =
     checksumCache.get(entry) ??
     cacheChecksum(entry, checksumOf(bytes.subarray(at + CHECKSUMMED_FROM, end)));
-  view.setUint32(at + CHECKSUM_AT, checksum);
+  view.setUint32(at + CHECKSUM_OFFSET, checksum);
   return end;
 }
 
-function readRecord(bytes: Uint8Array, view: DataView, at: number, isChecked: boolean): LogEntry {
+function readRecord(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+  isAlreadyVerified: boolean,
+): LogEntry {
   const remainingBytes = bytes.byteLength - at;
   if (remainingBytes < HEADER_BYTES) {
     throw new DecodeError("truncated", "the bytes end inside an entry");
@@ -270,14 +275,16 @@ function readRecord(bytes: Uint8Array, view: DataView, at: number, isChecked: bo
     throw new DecodeError("truncated", "the bytes end inside an entry");
   }
   const end = at + CHECKSUMMED_FROM + size;
-  const stored = view.getUint32(at + CHECKSUM_AT);
-  const checksum = isChecked ? stored : checksumOf(bytes.subarray(at + CHECKSUMMED_FROM, end));
-  const index = readUint64(view, at + INDEX_AT);
-  const term = readUint64(view, at + TERM_AT);
-  if (checksum !== stored) {
+  const storedChecksum = view.getUint32(at + CHECKSUM_OFFSET);
+  const checksum = isAlreadyVerified
+    ? storedChecksum
+    : checksumOf(bytes.subarray(at + CHECKSUMMED_FROM, end));
+  const index = readUint64(view, at + INDEX_OFFSET);
+  const term = readUint64(view, at + TERM_OFFSET);
+  if (checksum !== storedChecksum) {
     throw new DecodeError("badChecksum", `entry ${index} of term ${term}: checksum mismatch`);
   }
-  const kind = KINDS[view.getUint8(at + KIND_AT)];
+  const kind = ENTRY_KINDS_BY_CODE[view.getUint8(at + KIND_OFFSET)];
   if (kind === undefined) throw badEntry("kind", "has an unknown kind");
   if (!isValidIndexOrTerm(index)) throw badEntry("index", "has an index outside 1 to 2^53 - 1");
   if (!isValidIndexOrTerm(term)) throw badEntry("term", "has a term outside 1 to 2^53 - 1");

@@ -9,11 +9,11 @@ import { valuesMaxOf } from "./body-values.ts";
 import { packFrame, packFrameParts, type PartSink } from "./body-writer.ts";
 import * as t from "./schema.ts";
 
-const DEFINITIONS = Object.values(CLIENT_REQUESTS);
-const REQUEST_CODECS = t.byType(...DEFINITIONS.map(({ request }) => request));
+const REQUEST_DEFINITIONS = Object.values(CLIENT_REQUESTS);
+const REQUEST_CODECS = t.byType(...REQUEST_DEFINITIONS.map(({ request }) => request));
 const REPLY_CODECS = t.byType(
   ERROR_REPLY,
-  ...DEFINITIONS.flatMap(({ replies }) => Object.values<t.Codec<unknown>>(replies)),
+  ...REQUEST_DEFINITIONS.flatMap(({ replies }) => Object.values<t.Codec<unknown>>(replies)),
 );
 
 /** The codec of each message type. */
@@ -67,14 +67,14 @@ export function encodeFrameFor(request: ClientRequest, requestLevel: number): Ui
 }
 
 /**
- * Passes the bytes of {@link encodeFrame} to `take` in parts, and returns their total size. A large
+ * Passes the bytes of {@link encodeFrame} to `onPart` in parts, and returns their total size. A large
  * binary field is passed without a copy, and must not be modified afterwards. Not for the first
  * frame of a connection. `requestLevel` is the receiver's, as for {@link encodeFrameFor}.
  *
  * @throws EncodeError like {@link encodeFrame}.
  */
-export function encodeFrameParts(message: WireMessage, take: PartSink, requestLevel = 0): number {
-  return packFrameParts(fieldsOf(message, requestLevel), FRAME_BODY_MAX_BYTES, take);
+export function encodeFrameParts(message: WireMessage, onPart: PartSink, requestLevel = 0): number {
+  return packFrameParts(fieldsOf(message, requestLevel), FRAME_BODY_MAX_BYTES, onPart);
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { KeyRecord, LeaseId } from "../store.ts";
 import { asBytes, asInteger, badField } from "./checks.ts";
-import { asFields } from "./checks.ts";
+import { asUncheckedArray } from "./checks.ts";
 import { asLeaseId } from "./records.ts";
 
 /**
@@ -18,7 +18,10 @@ const COLUMNS = 6;
 const LEASE_COLUMN = 5;
 
 export function asPackedRecords(bytes: unknown, columns: unknown, field: string): PackedRecords {
-  const packed = { bytes: asBytes(bytes, field), columns: asFields(columns, field) as unknown[] };
+  const packed = {
+    bytes: asBytes(bytes, field),
+    columns: asUncheckedArray(columns, field) as unknown[],
+  };
   let sizeBytes = 0;
   for (let at = 0; at < packed.columns.length; at++) {
     const value = packed.columns[at];

@@ -13,7 +13,7 @@ import {
   asArray,
   asBoolean,
   asBytes,
-  asFields,
+  asUncheckedArray,
   asInteger,
   badField,
   type Check,
@@ -34,18 +34,18 @@ export function asLeaseId(value: unknown, field: string): LeaseId {
   return value;
 }
 
-/** A member of the enumeration `words`, encoded as its index. */
-export function asEnumIndex<T extends string>(words: readonly T[]): Check<T> {
+/** A member of the enumeration `enumValues`, encoded as its index. */
+export function enumFromIndex<T extends string>(enumValues: readonly T[]): Check<T> {
   return (value, field) => {
-    const word = typeof value === "number" ? words[value] : undefined;
-    if (word === undefined) throw badField(field, `a number below ${words.length}`);
+    const word = typeof value === "number" ? enumValues[value] : undefined;
+    if (word === undefined) throw badField(field, `a number below ${enumValues.length}`);
     return word;
   };
 }
 
 export const asLeaseIdOrNull: Check<LeaseId | null> = orNull(asLeaseId);
-const asSortOrder = asEnumIndex(SORT_ORDERS);
-const asSortTarget = asEnumIndex(SORT_TARGETS);
+const asSortOrder = enumFromIndex(SORT_ORDERS);
+const asSortTarget = enumFromIndex(SORT_TARGETS);
 
 /** A record is an array: key, createRevision, modRevision, version, value, lease|nil. */
 export function recordFields(record: KeyRecord): unknown[] {
@@ -54,7 +54,7 @@ export function recordFields(record: KeyRecord): unknown[] {
 }
 
 export function asRecord(value: unknown, field: string): KeyRecord {
-  const fields = asFields(value, field);
+  const fields = asUncheckedArray(value, field);
   return {
     key: asBytes(fields[0], `${field}.key`),
     createRevision: asInteger(fields[1], `${field}.createRevision`),
@@ -81,9 +81,9 @@ function eventFields({ type, kv, prevKv }: WatchEvent): unknown[] {
 }
 
 function asEvent(value: unknown, field: string): WatchEvent {
-  const fields = asFields(value, field);
+  const fields = asUncheckedArray(value, field);
   return {
-    type: asEnumIndex(["put", "delete"] as const)(fields[0], `${field}.type`),
+    type: enumFromIndex(["put", "delete"] as const)(fields[0], `${field}.type`),
     kv: asRecord(fields[1], `${field}.kv`),
     prevKv: orNull(asRecord)(fields[2], `${field}.prevKv`),
   };
@@ -107,8 +107,8 @@ export const EVENTS = t.custom<readonly WatchEvent[]>(
   (events) => packedEvents.get(events) ?? events.map(eventFields),
 );
 
-export const BOUNDS = { key: t.bytes, rangeEnd: t.bytes };
-export const KEY_RANGE: t.Field<KeyRange> = t.tuple("range", BOUNDS);
+export const KEY_RANGE_FIELDS = { key: t.bytes, rangeEnd: t.bytes };
+export const KEY_RANGE: t.Field<KeyRange> = t.tuple("range", KEY_RANGE_FIELDS);
 
 export function asKeyRange(key: unknown, rangeEnd: unknown, field: string): KeyRange {
   return {
@@ -140,7 +140,7 @@ export function selectionFields(selection: RangeSelection): unknown[] {
 }
 
 /** Decodes the parameters of a range read, starting at `fields[at]`. */
-export function selectionAt(fields: t.Fields, at: number, field: string): RangeSelection {
+export function decodeSelectionAt(fields: t.Fields, at: number, field: string): RangeSelection {
   return {
     key: asBytes(fields[at], `${field}.key`),
     rangeEnd: asBytes(fields[at + 1], `${field}.rangeEnd`),
@@ -161,6 +161,6 @@ export function selectionAt(fields: t.Fields, at: number, field: string): RangeS
  * The error for an encoded transaction that ends before its last step. A step is a condition or an
  * operation.
  */
-export function tooFewSteps(field: string): DecodeError {
+export function tooFewStepsError(field: string): DecodeError {
   return new DecodeError("badField", `${field} ends before its last step`, { field });
 }

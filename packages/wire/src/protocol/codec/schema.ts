@@ -3,11 +3,11 @@
  * validating decoder and the layout in the protocol pages. Import this module as `t`.
  */
 import * as checks from "./checks.ts";
-import { asArray, asFields, asMap, asText, asEnum, badField } from "./checks.ts";
+import { asArray, asUncheckedArray, asMap, asText, asEnum, badField } from "./checks.ts";
 
 /** A message as the MessagePack array in its frame, with the type code first. */
 export type Fields = readonly unknown[];
-type Values = Readonly<Record<string, unknown>>;
+type ValuesByKey = Readonly<Record<string, unknown>>;
 
 /** How one value is sent and validated. */
 export interface Field<T> {
@@ -22,8 +22,8 @@ export interface Field<T> {
    */
   readonly absent?: unknown;
   encode(this: void, value: T): unknown;
-  /** `value` is undefined if the field is missing. `earlier` has the decoded fields before it. */
-  decode(this: void, value: unknown, name: string, earlier?: Values): T;
+  /** `value` is undefined if the field is missing. `earlierFields` has the decoded fields before it. */
+  decode(this: void, value: unknown, name: string, earlierFields?: ValuesByKey): T;
 }
 
 /** A field whose property is optional in the type. */
@@ -85,13 +85,13 @@ export type ObjectOf<S, Head = unknown> = Flat<
 /** Makes editors and errors show the properties, instead of how they were derived. */
 type Flat<T> = { [K in keyof T]: T[K] } & {};
 
-const unchanged = (value: unknown): unknown => value;
+const identity = (value: unknown): unknown => value;
 
 /** A value with a decoder of its own. Without `encode`, it is sent as it is. */
 export function custom<T>(
   label: string,
   decode: checks.Check<T>,
-  encode: (value: T) => unknown = unchanged,
+  encode: (value: T) => unknown = identity,
 ): Field<T> {
   return { label, encode, decode };
 }
@@ -109,16 +109,16 @@ export const text = custom("text", textUpTo(checks.TEXT_MAX_UNITS).decode);
 /** Text that the sender truncates to the length that the receiver accepts. */
 export const truncatedText = custom("text", text.decode, checks.truncateText);
 
-export function textUpTo(unitsMax: number): Field<string> {
-  return custom(`str of at most ${unitsMax} UTF-16 code units`, (value, name) =>
-    asText(value, name, unitsMax),
+export function textUpTo(maxCodeUnits: number): Field<string> {
+  return custom(`str of at most ${maxCodeUnits} UTF-16 code units`, (value, name) =>
+    asText(value, name, maxCodeUnits),
   );
 }
 
 /** A string enum: the value must be one of `words`. */
 export function word<const T extends string>(
   words: readonly T[],
-  label = words.map((one) => `\`${one}\``).join(" / "),
+  label = words.map((choice) => `\`${choice}\``).join(" / "),
 ): Field<T> {
   return custom(label, (value, name) => asEnum(value, name, words));
 }
@@ -136,7 +136,7 @@ export function list<T>(field: Field<T>): Field<readonly T[]> {
   return {
     ...field,
     label: `array of ${field.label}`,
-    encode: field.encode === unchanged ? unchanged : (values) => values.map(field.encode),
+    encode: field.encode === identity ? identity : (values) => values.map(field.encode),
     decode: (value, name) => asArray(value, name, field.decode),
   };
 }
@@ -160,7 +160,7 @@ export function where<T>(
 /** Replaces a field's decoder, for example by one that depends on the fields before it. */
 export function decodedBy<F extends Field<unknown>>(
   field: F,
-  decode: (value: unknown, name: string, earlier: Values) => ReturnType<F["decode"]>,
+  decode: (value: unknown, name: string, earlierFields: ValuesByKey) => ReturnType<F["decode"]>,
 ): F {
   return { ...field, decode };
 }
@@ -169,7 +169,7 @@ export function decodedBy<F extends Field<unknown>>(
  * A field that was added in a later release than its message, so older senders omit it. A missing
  * field is decoded as the value `absent`.
  */
-export function later<T>(field: Field<T>, absent: T): Field<T> {
+export function addedLater<T>(field: Field<T>, absent: T): Field<T> {
   return {
     ...field,
     absent,
@@ -177,9 +177,9 @@ export function later<T>(field: Field<T>, absent: T): Field<T> {
   };
 }
 
-/** Like {@link later}, but a program that builds the value may leave the property out. */
+/** Like {@link addedLater}, but a program that builds the value may leave the property out. */
 export function defaulted<T>(field: Field<T>, absent: T): Optional<T> {
-  return { ...later(field, absent), isOptional: true };
+  return { ...addedLater(field, absent), isOptional: true };
 }
 
 /**
@@ -220,21 +220,25 @@ export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]
  * and its index (`at`).
  */
 type FieldNamer = (parent: string, key: string, at: number) => string;
-const BY_KEY: FieldNamer = (parent, key) => `${parent}.${key}`;
-export const PARENT_NAME: FieldNamer = (parent) => parent;
+const NAME_BY_KEY: FieldNamer = (parent, key) => `${parent}.${key}`;
+export const NAME_AS_PARENT: FieldNamer = (parent) => parent;
 
 /** An object that is sent as the array of its fields. Further elements are ignored. */
-export function tuple<S extends Schema>(label: string, schema: S, naming = BY_KEY): Structure<S> {
+export function tuple<S extends Schema>(
+  label: string,
+  schema: S,
+  nameField = NAME_BY_KEY,
+): Structure<S> {
   const compiled = compileSchema(schema);
   return {
     label,
     layouts: [{ name: label, form: "array", schema }],
-    encode: (value) => append([], compiled, value),
+    encode: (value) => appendEncoded([], compiled, value),
     decode: (value, name) => {
-      const fields = asFields(value, name);
+      const fields = asUncheckedArray(value, name);
       const result = {};
       for (const { key, at, decode } of compiled) {
-        set(result, key, decode(fields[at], naming(name, key, at), result));
+        setIfDefined(result, key, decode(fields[at], nameField(name, key, at), result));
       }
       return result as never;
     },
@@ -268,19 +272,19 @@ export function variants<V extends Readonly<Record<string, Schema>>>(
   label: string,
   form: Layout["form"],
   schemas: V,
-  naming = BY_KEY,
+  nameField = NAME_BY_KEY,
 ): Field<{ [K in keyof V]: ObjectOf<V[K], { readonly kind: K }> }[keyof V]> {
   const kinds = Object.keys(schemas);
-  const fields = kinds.map((kind) =>
-    (form === "map" ? map : tuple)(label, { kind: word([kind]), ...schemas[kind] }, naming),
+  const variantFields = kinds.map((kind) =>
+    (form === "map" ? map : tuple)(label, { kind: word([kind]), ...schemas[kind] }, nameField),
   );
-  const fieldOf = (kind: unknown) => fields[kinds.indexOf(kind as string)] as Field<never>;
+  const fieldOf = (kind: unknown) => variantFields[kinds.indexOf(kind as string)] as Field<never>;
   return {
     label,
-    layouts: fields.flatMap(({ layouts = [] }) => layouts),
-    encode: (value) => fieldOf((value as Values)["kind"]).encode(value as never),
+    layouts: variantFields.flatMap(({ layouts = [] }) => layouts),
+    encode: (value) => fieldOf((value as ValuesByKey)["kind"]).encode(value as never),
     decode: (value, name) => {
-      const kind = form === "map" ? asMap(value, name)["kind"] : asFields(value, name)[0];
+      const kind = form === "map" ? asMap(value, name)["kind"] : asUncheckedArray(value, name)[0];
       return fieldOf(asEnum(kind, `${name}.kind`, kinds)).decode(value, name);
     },
   };
@@ -300,11 +304,11 @@ export function message<const Type extends string, S extends Schema>(
     type,
     code,
     schema,
-    toFields: (value) => append([code], compiled, value),
+    toFields: (value) => appendEncoded([code], compiled, value),
     fromFields: (fields) => {
       const result: Record<string, unknown> = { type };
       for (const { key, at, name, decode } of compiled) {
-        set(result, key, decode(fields[at + 1], name, result));
+        setIfDefined(result, key, decode(fields[at + 1], name, result));
       }
       return result as never;
     },
@@ -313,17 +317,17 @@ export function message<const Type extends string, S extends Schema>(
 
 /**
  * Wraps a message's codec with conversions between its wire fields and the type that programs use.
- * `from` runs after decoding, and `to` before encoding.
+ * `fromWire` runs after decoding, and `toWire` before encoding.
  */
 export function converted<Wire, M>(
   codec: Codec<Wire>,
-  from: (wire: Wire) => M,
-  to: (value: M) => Wire,
+  fromWire: (wire: Wire) => M,
+  toWire: (value: M) => Wire,
 ): Codec<M> {
   return {
     ...codec,
-    toFields: (value, code) => codec.toFields(to(value), code),
-    fromFields: (fields) => from(codec.fromFields(fields)),
+    toFields: (value, code) => codec.toFields(toWire(value), code),
+    fromFields: (fields) => fromWire(codec.fromFields(fields)),
   };
 }
 
@@ -331,7 +335,7 @@ export function converted<Wire, M>(
  * Replaces a message's codec with hand-written functions, for hot paths where looking up fields by
  * name is too slow. A test checks that `functions` match the declaration.
  */
-export function byHand<C extends Codec<unknown>>(
+export function handWritten<C extends Codec<unknown>>(
   codec: C,
   functions: Pick<Codec<Of<C>>, "toFields" | "fromFields">,
 ): C {
@@ -373,26 +377,30 @@ function compileSchema(schema: Schema, type = "") {
 }
 
 /** Appends the encoded values, and omits trailing fields that equal their `absent` default. */
-function append(fields: unknown[], compiled: readonly CompiledField[], values: Values): unknown[] {
-  let length = fields.length;
+function appendEncoded(
+  fields: unknown[],
+  compiled: readonly CompiledField[],
+  values: ValuesByKey,
+): unknown[] {
+  let trimmedLength = fields.length;
   for (const { key, encode, absent, isRequired } of compiled) {
     const value = values[key];
     const field = value === undefined ? absent : encode(value);
     fields.push(field);
-    if (isRequired || field !== absent) length = fields.length;
+    if (isRequired || field !== absent) trimmedLength = fields.length;
   }
-  while (fields.length > length) fields.pop();
+  while (fields.length > trimmedLength) fields.pop();
   return fields;
 }
 
-function readMap<T>(compiled: readonly CompiledField[], values: Values, name: string): T {
+function readMap<T>(compiled: readonly CompiledField[], values: ValuesByKey, name: string): T {
   const result = {};
   for (const { key, decode } of compiled) {
-    set(result, key, decode(values[key], `${name}.${key}`, result));
+    setIfDefined(result, key, decode(values[key], `${name}.${key}`, result));
   }
   return result as T;
 }
 
-function set(result: Record<string, unknown>, key: string, value: unknown): void {
+function setIfDefined(result: Record<string, unknown>, key: string, value: unknown): void {
   if (value !== undefined) result[key] = value;
 }

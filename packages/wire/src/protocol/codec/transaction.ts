@@ -22,17 +22,17 @@ import { asBoolean, asBytes, asInteger, badField, orNull } from "./checks.ts";
 import type { Fields } from "./schema.ts";
 import { unpackFields } from "./body-reader.ts";
 import { packView } from "./body-writer.ts";
-import { asFields } from "./checks.ts";
+import { asUncheckedArray } from "./checks.ts";
 import {
   asKeyRange,
   asLeaseIdOrNull,
   asRecord,
   asRecords,
-  asEnumIndex,
+  enumFromIndex,
   recordFields,
-  selectionAt,
+  decodeSelectionAt,
   selectionFields,
-  tooFewSteps,
+  tooFewStepsError,
 } from "./records.ts";
 
 const PUT = 0;
@@ -40,8 +40,8 @@ const RANGE = 1;
 const DELETE_RANGE = 2;
 const TXN = 3;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
-const asCompareTarget = asEnumIndex(COMPARE_TARGETS);
-const asCompareResult = asEnumIndex(COMPARE_RESULTS);
+const asCompareTarget = enumFromIndex(COMPARE_TARGETS);
+const asCompareResult = enumFromIndex(COMPARE_RESULTS);
 /**
  * The deepest nesting that the decoder accepts. A deeper transaction would exceed the limit on
  * operations anyway.
@@ -96,13 +96,13 @@ class StepReader {
   #next = 0;
 
   constructor(value: unknown, field: string) {
-    this.#steps = asFields(value, field);
+    this.#steps = asUncheckedArray(value, field);
     this.field = field;
   }
 
   take(): Fields {
-    if (this.#next >= this.#steps.length) throw tooFewSteps(this.field);
-    const step = asFields(this.#steps[this.#next], this.field);
+    if (this.#next >= this.#steps.length) throw tooFewStepsError(this.field);
+    const step = asUncheckedArray(this.#steps[this.#next], this.field);
     this.#next += 1;
     return step;
   }
@@ -117,7 +117,7 @@ class StepReader {
     return results;
   }
 
-  end(): void {
+  requireAllConsumed(): void {
     if (this.#next < this.#steps.length) throw badField(this.field, "one transaction");
   }
 }
@@ -125,17 +125,17 @@ class StepReader {
 export function asTransaction(value: unknown, field: string): Transaction {
   const steps = new StepReader(value, field);
   const transaction = readTransaction(steps, steps.take(), 0);
-  steps.end();
+  steps.requireAllConsumed();
   return transaction;
 }
 
 function readTransaction(steps: StepReader, fields: Fields, depth: number): Transaction {
   if (fields[0] !== TXN || depth > NESTED_MAX) throw badField(steps.field, "a transaction");
-  const operation = (): Operation => readOperation(steps, depth);
+  const readNextOperation = (): Operation => readOperation(steps, depth);
   return {
     compare: steps.repeat(fields[1], () => readCompare(steps)),
-    success: steps.repeat(fields[2], operation),
-    failure: steps.repeat(fields[3], operation),
+    success: steps.repeat(fields[2], readNextOperation),
+    failure: steps.repeat(fields[3], readNextOperation),
   };
 }
 
@@ -171,7 +171,7 @@ function readOperation(steps: StepReader, depth: number): Operation {
         prevKv: asBoolean(fields[6], `${field}.prevKv`),
       };
     case RANGE:
-      return rangeOperation(selectionAt(fields, 1, field));
+      return rangeOperation(decodeSelectionAt(fields, 1, field));
     case DELETE_RANGE: {
       const prevKv = asBoolean(fields[3], `${field}.prevKv`);
       const { key, rangeEnd } = asKeyRange(fields[1], fields[2], field);
@@ -221,7 +221,7 @@ function addAnswer(steps: unknown[][], { succeeded, responses }: TransactionAnsw
 export function asTransactionAnswer(value: unknown, field: string): TransactionAnswer {
   const steps = new StepReader(value, field);
   const answer = readAnswer(steps, steps.take(), 0);
-  steps.end();
+  steps.requireAllConsumed();
   return answer;
 }
 

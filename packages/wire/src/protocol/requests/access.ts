@@ -3,11 +3,11 @@ import { ACCESS_CAPABILITY, ACCESS_CHANGE, ACCESS_INFO, PRINCIPAL } from "../acc
 import * as t from "../codec/schema.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const RULES = { effect: "read", capability: ACCESS_CAPABILITY } as const;
+const COMMON_REQUEST_RULES = { effect: "read", capability: ACCESS_CAPABILITY } as const;
 
 /** Changes users, roles or security settings: all of `changes` in order, or none. */
 export const ChangeAccess = define(
-  { ...RULES, answeredBy: "leader", permission: "root", effect: "write" },
+  { ...COMMON_REQUEST_RULES, answeredBy: "leader", permission: "root", effect: "write" },
   message("ChangeAccess", 0x70, { changes: t.list(ACCESS_CHANGE) }),
   message("ChangeAccessReply", 0x78, { accessRevision: t.integer }),
 );
@@ -19,7 +19,7 @@ export type ChangeAccessReply = ReplyOf<typeof ChangeAccess>;
  * and its own roles.
  */
 export const ReadAccess = define(
-  { ...RULES, answeredBy: "anyMember", permission: "user" },
+  { ...COMMON_REQUEST_RULES, answeredBy: "anyMember", permission: "user" },
   message("ReadAccess", 0x71, {}),
   message("AccessReply", 0x79, ACCESS_INFO),
 );
@@ -33,7 +33,7 @@ export type AccessReply = ReplyOf<typeof ReadAccess>;
  * anonymous.
  */
 export const Authenticate = define(
-  { ...RULES, answeredBy: "session", permission: "open" },
+  { ...COMMON_REQUEST_RULES, answeredBy: "session", permission: "open" },
   message("Authenticate", 0x72, { user: t.text, password: t.string }),
   message("AuthenticateReply", 0x7a, {}),
 );
@@ -45,7 +45,7 @@ export type AuthenticateReply = ReplyOf<typeof Authenticate>;
  * before it forwards that client's requests.
  */
 export const ActAs = define(
-  { ...RULES, answeredBy: "session", permission: "member" },
+  { ...COMMON_REQUEST_RULES, answeredBy: "session", permission: "member" },
   message("ActAs", 0x73, {
     /** Null for an anonymous caller. */
     principal: t.nullable(PRINCIPAL),

@@ -7,7 +7,7 @@ import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 // These requests are classed as reads, so clients may retry them. That is safe even though
 // ReadBackup advances through the backup: a retry arrives on a new connection, where the old handle
 // is rejected, so no chunk is silently skipped.
-const RULES = {
+const BACKUP_REQUEST_RULES = {
   answeredBy: "anyMember",
   permission: "backup",
   effect: "read",
@@ -16,7 +16,7 @@ const RULES = {
 
 /** Captures the node's state as a backup, which only this connection can read. */
 export const OpenBackup = define(
-  RULES,
+  BACKUP_REQUEST_RULES,
   message("OpenBackup", 0x90, {
     /** If true, the node does not first confirm that its state is current, and so needs no quorum. */
     isStale: t.boolean,
@@ -34,7 +34,7 @@ export type OpenBackupReply = ReplyOf<typeof OpenBackup>;
 
 /** Requests the next chunk of the backup file. Several may be in flight. */
 export const ReadBackup = define(
-  RULES,
+  BACKUP_REQUEST_RULES,
   message("ReadBackup", 0x91, { handle: t.integer }),
   message("ReadBackupReply", 0x99, {
     data: t.bytes,
@@ -47,7 +47,7 @@ export type ReadBackupReply = ReplyOf<typeof ReadBackup>;
 
 /** Releases the backup, whether or not it was read completely. */
 export const CloseBackup = define(
-  RULES,
+  BACKUP_REQUEST_RULES,
   message("CloseBackup", 0x92, {
     handle: t.integer,
     /**
@@ -103,7 +103,7 @@ const SUMMARY = t.map("summary", {
  * linearizable.
  */
 export const ReadEntries = define(
-  { ...RULES, capability: LARGE_REVISIONS_CAPABILITY },
+  { ...BACKUP_REQUEST_RULES, capability: LARGE_REVISIONS_CAPABILITY },
   message("ReadEntries", 0x93, {
     /** Null requests no entries, only the node's position. */
     after: t.nullable<LineagePosition>(POSITION),

@@ -1,10 +1,10 @@
 /* The requests that read the history of keys, and that watch for new changes. */
-import { BOUNDS, EVENTS, RECORD } from "../codec/records.ts";
+import { KEY_RANGE_FIELDS, EVENTS, RECORD } from "../codec/records.ts";
 import * as t from "../codec/schema.ts";
 import { LARGE_REVISIONS_CAPABILITY, STORE_CAPABILITY } from "../hello.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const HISTORY_RULES = {
+const HISTORY_REQUEST_RULES = {
   answeredBy: "anyMember",
   effect: "read",
   capability: LARGE_REVISIONS_CAPABILITY,
@@ -34,9 +34,9 @@ const CHANGE = t.tuple("change", {
 
 /** Reads one page of the change history for a key range. The read is linearizable. */
 export const History = define(
-  { ...HISTORY_RULES, permission: "keys" },
+  { ...HISTORY_REQUEST_RULES, permission: "keys" },
   message("History", 0x74, {
-    ...BOUNDS,
+    ...KEY_RANGE_FIELDS,
     /** Inclusive bounds; 0 means none. */
     fromRevision: t.integer,
     toRevision: t.integer,
@@ -64,7 +64,7 @@ export type HistoryReply = ReplyOf<typeof History>;
 
 /** Finds the revision that the store had at a wall-clock time. */
 export const RevisionAt = define(
-  { ...HISTORY_RULES, permission: "user" },
+  { ...HISTORY_REQUEST_RULES, permission: "user" },
   message("RevisionAt", 0x75, {
     /** In ms since 1970. */
     timeMs: t.integer,
@@ -91,7 +91,7 @@ export const Watch = define(
     capability: STORE_CAPABILITY,
   },
   message("Watch", 0x53, {
-    ...BOUNDS,
+    ...KEY_RANGE_FIELDS,
     /** The first revision to deliver. 0 means the next one. */
     startRevision: t.integer,
     /** Include each key's previous record in its events. */
@@ -104,7 +104,10 @@ export const Watch = define(
      * it yet.
      */
     minRevision: t.integer,
-    /** Report progress at least every 2.5 s, however many watches the node has. Older releases ignore this. */
+    /**
+     * Report progress at least every 2.5 s, however many watches the node has. Older releases
+     * ignore this.
+     */
     wantsProgress: t.flag,
   }),
   /** The watch is open, and delivers every change from `startRevision` on. */

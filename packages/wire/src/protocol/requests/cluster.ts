@@ -7,7 +7,11 @@ import { NODE_EVENT } from "../node-event.ts";
 import { NODE_STATUS } from "../node-status.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const OPERATOR_RULES = { answeredBy: "leader", permission: "operate", effect: "write" } as const;
+const OPERATOR_REQUEST_RULES = {
+  answeredBy: "leader",
+  permission: "operate",
+  effect: "write",
+} as const;
 
 /** Requests a node's status. */
 export const Status = define(
@@ -31,7 +35,7 @@ export type StatusReply = ReplyOf<typeof Status>;
  * null.
  */
 export const MoveLeader = define(
-  OPERATOR_RULES,
+  OPERATOR_REQUEST_RULES,
   message("MoveLeader", 0x24, { target: t.nullable(t.identifier) }),
   message("MoveLeaderReply", 0x34, { leaderId: t.identifier, term: t.integer }),
 );
@@ -43,7 +47,7 @@ export type MoveLeaderReply = ReplyOf<typeof MoveLeader>;
  * operator.
  */
 export const FinishUpgrade = define(
-  { ...OPERATOR_RULES, capability: LARGE_REVISIONS_CAPABILITY },
+  { ...OPERATOR_REQUEST_RULES, capability: LARGE_REVISIONS_CAPABILITY },
   message("FinishUpgrade", 0xb0, {
     /** Only check that it is possible. */
     dryRun: t.boolean,
@@ -79,7 +83,7 @@ export type MembersChange =
   | { readonly kind: "updateAddress"; readonly id: NodeId; readonly address: string };
 
 /** A field that is required for the given `kinds` of change, and must be nil for all other kinds. */
-function onlyFor(field: t.Field<string>, ...kinds: MembersChange["kind"][]) {
+function fieldOnlyForKinds(field: t.Field<string>, ...kinds: MembersChange["kind"][]) {
   return t.decodedBy(t.nullable(field), (value, name, { kind }) => {
     if (kinds.some((one) => one === kind)) return field.decode(value, name);
     if (value !== null) throw badField(name, "nil");
@@ -89,13 +93,13 @@ function onlyFor(field: t.Field<string>, ...kinds: MembersChange["kind"][]) {
 
 /** Asks the leader for a membership change (Raft §6). */
 export const ChangeMembers = define(
-  OPERATOR_RULES,
+  OPERATOR_REQUEST_RULES,
   t.converted(
     message("ChangeMembers", 0x2a, {
       kind: t.word(["add", "promote", "remove", "replace", "updateAddress"]),
       id: t.identifier,
-      withId: onlyFor(t.identifier, "replace"),
-      address: onlyFor(t.address, "add", "replace", "updateAddress"),
+      withId: fieldOnlyForKinds(t.identifier, "replace"),
+      address: fieldOnlyForKinds(t.address, "add", "replace", "updateAddress"),
       asLearner: t.boolean,
       /**
        * The change fails with `conflict` unless this is the current configuration's index. Null skips
@@ -139,7 +143,10 @@ export const ChangeMembers = define(
 export type ChangeMembersRequest = RequestOf<typeof ChangeMembers>;
 export type ChangeMembersReply = ReplyOf<typeof ChangeMembers>;
 
-/** Opens the stream `requestId`: the node's state, its changes and its events (docs/internals/peer-protocol.md). */
+/**
+ * Opens the stream `requestId`: the node's state, its changes and its events
+ * (docs/internals/peer-protocol.md).
+ */
 export const Subscribe = define(
   { answeredBy: "session", permission: "monitor", effect: "read", reply: "stream" },
   t.converted(
@@ -154,10 +161,10 @@ export const Subscribe = define(
       resumeBootId: t.nullable(t.identifier),
       resumeSequence: t.integer,
       /**
-       * When not resuming, start with up to this many of the node's most recent events. Default 0: only
-       * new events.
+       * When not resuming, start with up to this many of the node's most recent events. Default 0:
+       * only new events.
        */
-      eventBacklogMax: t.later(t.integer, 0),
+      eventBacklogMax: t.addedLater(t.integer, 0),
     }),
     ({ resumeBootId: bootId, resumeSequence: sequence, ...request }) =>
       ({ ...request, resume: bootId === null ? null : { bootId, sequence } }) as const,

@@ -41,9 +41,9 @@ export type Permission =
   | "member";
 
 /** How clients and nodes treat one request type. */
-export interface RequestRules<By = AnsweredBy, Who = Permission> {
-  readonly answeredBy: By;
-  readonly permission: Who;
+export interface RequestRules<Answerer = AnsweredBy, RequiredPermission = Permission> {
+  readonly answeredBy: Answerer;
+  readonly permission: RequiredPermission;
   /**
    * `read`: the request is idempotent, so the client retries until it gets a reply. `write`: it is
    * not, so the client cannot blindly retry once a node may have received it.
@@ -74,7 +74,12 @@ export function knowsRequest(hello: Hello, { capability, level = 0 }: RequestRul
 }
 
 /** Everything that clients and nodes need to know about one request type. */
-export interface RequestDefinition<By, Who, Request, Reply> extends RequestRules<By, Who> {
+export interface RequestDefinition<
+  Answerer,
+  RequiredPermission,
+  Request,
+  Reply,
+> extends RequestRules<Answerer, RequiredPermission> {
   readonly request: Request;
   /** The possible replies, besides ErrorReply. */
   readonly replies: t.ByType<Reply>;
@@ -84,15 +89,15 @@ export type RequestOf<D> = D extends { request: infer C } ? t.Of<C> : never;
 export type ReplyOf<D> = D extends { replies: infer Cs } ? t.Of<Cs[keyof Cs]> : never;
 
 export function define<
-  By extends AnsweredBy,
-  Who extends Permission,
+  Answerer extends AnsweredBy,
+  RequiredPermission extends Permission,
   Request,
   Replies extends readonly t.Codec<unknown>[],
 >(
-  { answeredBy, permission, effect, ...optionalRules }: RequestRules<By, Who>,
+  { answeredBy, permission, effect, ...optionalRules }: RequestRules<Answerer, RequiredPermission>,
   request: Request,
   ...replies: Replies
-): RequestDefinition<By, Who, Request, Replies[number]> {
+): RequestDefinition<Answerer, RequiredPermission, Request, Replies[number]> {
   // Keep the properties in a fixed order. Otherwise V8 would see many object shapes, and every
   // property read would be megamorphic.
   return {

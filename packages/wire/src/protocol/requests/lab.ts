@@ -4,7 +4,7 @@ import * as t from "../codec/schema.ts";
 import { LAB_CAPABILITY } from "../hello.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const DIAGNOSTIC_RULES = {
+const DIAGNOSTIC_REQUEST_TRAITS = {
   answeredBy: "anyNode",
   effect: "read",
   capability: LAB_CAPABILITY,
@@ -37,7 +37,7 @@ export type SetFaultsReply = ReplyOf<typeof SetFaults>;
  * any earlier fault with the same target. The node must have been started with `--allow-faults`.
  */
 export const AimFault = define(
-  { ...DIAGNOSTIC_RULES, permission: "faults" },
+  { ...DIAGNOSTIC_REQUEST_TRAITS, permission: "faults" },
   message("AimFault", 0x5a, {
     /** Null removes all faults that AimFault has injected. */
     fault: t.nullable(AIMED_FAULT),
@@ -59,8 +59,8 @@ export type ExpireTimerRequest = RequestOf<typeof ExpireTimer>;
 export type ExpireTimerReply = ReplyOf<typeof ExpireTimer>;
 
 /** A human-readable description of an entry. */
-export interface DescribedEntry extends t.Of<typeof ENTRY> {}
-const ENTRY = t.map("described entry", {
+export interface DescribedEntry extends t.Of<typeof DESCRIBED_ENTRY> {}
+const DESCRIBED_ENTRY = t.map("described entry", {
   index: t.integer,
   term: t.integer,
   /**
@@ -79,7 +79,7 @@ const ENTRY = t.map("described entry", {
 
 /** Requests descriptions of entries in the node's own log, committed or not. */
 export const ReadLog = define(
-  { ...DIAGNOSTIC_RULES, permission: "root" },
+  { ...DIAGNOSTIC_REQUEST_TRAITS, permission: "root" },
   message("ReadLog", 0x5b, {
     /** Index of the last entry to return. Null means the latest. */
     lastIndex: t.nullable(t.integer),
@@ -88,7 +88,7 @@ export const ReadLog = define(
   }),
   message("ReadLogReply", 0x6b, {
     /** Oldest first. */
-    entries: t.list<DescribedEntry>(ENTRY),
+    entries: t.list<DescribedEntry>(DESCRIBED_ENTRY),
   }),
 );
 export type ReadLogRequest = RequestOf<typeof ReadLog>;
@@ -96,7 +96,7 @@ export type ReadLogReply = ReplyOf<typeof ReadLog>;
 
 /** Requests the next page of the trace of the Raft core's inputs and outputs. */
 export const ReadTrace = define(
-  { ...DIAGNOSTIC_RULES, permission: "root" },
+  { ...DIAGNOSTIC_REQUEST_TRAITS, permission: "root" },
   message("ReadTrace", 0x5c, {
     /**
      * Copy `bootId` and `position` from the previous reply. Pass null and 0 to start at the oldest
@@ -126,7 +126,7 @@ export interface TracePage extends Omit<ReadTraceReply, "type" | "requestId"> {}
 
 /** Asks the node to measure its event loop delay and disk latency for a while. */
 export const Measure = define(
-  { ...DIAGNOSTIC_RULES, permission: "monitor" },
+  { ...DIAGNOSTIC_REQUEST_TRAITS, permission: "monitor" },
   message("Measure", 0x5d, {
     /** At most 10,000. With 0, the node reports only its clock. */
     durationMs: t.number,

@@ -6,59 +6,59 @@ import { SESSION } from "../session.ts";
 import type { LeaseId } from "../store.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const RULES = {
+const DEFAULT_REQUEST_RULES = {
   answeredBy: "leader",
   permission: "keys",
   effect: "read",
   capability: STORE_CAPABILITY,
 } as const;
-const LEASE = t.custom("leaseId", asLeaseId);
+const LEASE_ID = t.custom("leaseId", asLeaseId);
 
 /** The reply to a grant, keep-alive or revocation. */
-export type LeaseReply = t.Of<typeof REPLY>;
-const REPLY = message("LeaseReply", 0x65, {
+export type LeaseReply = t.Of<typeof LEASE_REPLY>;
+const LEASE_REPLY = message("LeaseReply", 0x65, {
   /** The store's revision. */
   revision: t.integer,
-  leaseId: LEASE,
+  leaseId: LEASE_ID,
   /** The lease expires after this long without a keep-alive. 0 means that it has ended. */
   ttlMs: t.integer,
 });
 
 /** Grants a lease. Keys attached to it are deleted when it ends. */
 export const LeaseGrant = define(
-  { ...RULES, permission: "user", effect: "write" },
+  { ...DEFAULT_REQUEST_RULES, permission: "user", effect: "write" },
   message("LeaseGrant", 0x54, {
     session: SESSION,
     /** A random id chosen by the client. */
-    leaseId: LEASE,
+    leaseId: LEASE_ID,
     /** The lease expires after this long without a keep-alive. Values below 2 s are raised to 2 s. */
     ttlMs: t.integer,
   }),
-  REPLY,
+  LEASE_REPLY,
 );
 export type LeaseGrantRequest = RequestOf<typeof LeaseGrant>;
 
 /** Ends a lease and deletes its keys atomically. */
 export const LeaseRevoke = define(
-  { ...RULES, effect: "write" },
-  message("LeaseRevoke", 0x55, { session: SESSION, leaseId: LEASE }),
-  REPLY,
+  { ...DEFAULT_REQUEST_RULES, effect: "write" },
+  message("LeaseRevoke", 0x55, { session: SESSION, leaseId: LEASE_ID }),
+  LEASE_REPLY,
 );
 export type LeaseRevokeRequest = RequestOf<typeof LeaseRevoke>;
 
 /** Resets a lease to its full TTL. If the lease has ended, the reply has a ttlMs of 0. */
 export const LeaseKeepAlive = define(
-  RULES,
-  message("LeaseKeepAlive", 0x56, { leaseId: LEASE }),
-  REPLY,
+  DEFAULT_REQUEST_RULES,
+  message("LeaseKeepAlive", 0x56, { leaseId: LEASE_ID }),
+  LEASE_REPLY,
 );
 export type LeaseKeepAliveRequest = RequestOf<typeof LeaseKeepAlive>;
 
 /** Requests a lease's remaining time. */
 export const LeaseTimeToLive = define(
-  RULES,
+  DEFAULT_REQUEST_RULES,
   message("LeaseTimeToLive", 0x57, {
-    leaseId: LEASE,
+    leaseId: LEASE_ID,
     /** Whether to return the keys attached to the lease. */
     keys: t.boolean,
     /**
@@ -86,15 +86,15 @@ const SPACE_SEPARATED_IDS = t.custom<readonly LeaseId[]>(
   (value, name) => (value === "" ? [] : asArray(asString(value, name).split(" "), name, asLeaseId)),
   (ids) => ids.join(" "),
 );
-const LIST = message("LeasesReply", 0x68, {
+const LEASE_LIST_REPLY = message("LeasesReply", 0x68, {
   /** The store's revision. */
   revision: t.integer,
   /** Sorted by expiry, soonest first. */
-  leases: t.list(LEASE),
+  leases: t.list(LEASE_ID),
   /** The same ids as one space-separated string. If it is present, `leases` is empty. */
   joined: t.optional(SPACE_SEPARATED_IDS, null),
 });
-export interface LeasesReply extends Omit<t.Of<typeof LIST>, "joined"> {
+export interface LeasesReply extends Omit<t.Of<typeof LEASE_LIST_REPLY>, "joined"> {
   /**
    * Set if the ids travel as one space-separated string instead of a list. A list of all leases
    * could exceed the limit on MessagePack values per message.
@@ -104,7 +104,7 @@ export interface LeasesReply extends Omit<t.Of<typeof LIST>, "joined"> {
 
 /** Lists all leases. */
 export const Leases = define(
-  RULES,
+  DEFAULT_REQUEST_RULES,
   message("Leases", 0x58, {
     /**
      * Whether the client can decode the ids as one string (see {@link LeasesReply.isJoined}). If it
@@ -113,7 +113,7 @@ export const Leases = define(
     acceptsJoined: t.flag,
   }),
   t.converted(
-    LIST,
+    LEASE_LIST_REPLY,
     ({ joined, ...reply }): LeasesReply =>
       joined === undefined ? reply : { ...reply, leases: joined, isJoined: true },
     (reply) => (reply.isJoined === true ? { ...reply, leases: [], joined: reply.leases } : reply),

@@ -18,9 +18,9 @@ import { flatten, type FlattenOptions, unflatten } from "./value-cells.ts";
  */
 const MAGIC = Buffer.from("\u00C1QTA1", "latin1");
 const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
-const NAME = /^[\w.:/-]{1,64}/u;
+const CALL_NAME_PATTERN = /^[\w.:/-]{1,64}/u;
 const CELLS_PER_FRAME = 1024;
-const DESCRIBED_MAX_BYTES = 4096;
+const INPUT_PREVIEW_MAX_BYTES = 4096;
 
 /**
  * The key of the method with which a typed application validates a command before it is proposed.
@@ -61,7 +61,7 @@ export function unpackData(bytes: Uint8Array): unknown {
 }
 
 export function isCallName(name: unknown): boolean {
-  return typeof name === "string" && NAME.exec(name)?.[0] === name;
+  return typeof name === "string" && CALL_NAME_PATTERN.exec(name)?.[0] === name;
 }
 
 export function encodeTypedCall(name: string, input: unknown): Uint8Array {
@@ -73,7 +73,7 @@ export function encodeTypedCall(name: string, input: unknown): Uint8Array {
 
 /** Empty if the call does not begin with a name. */
 export function readCallName(call: Uint8Array): string {
-  return NAME.exec(asBuffer(call).toString("latin1", 0, 64))?.[0] ?? "";
+  return CALL_NAME_PATTERN.exec(asBuffer(call).toString("latin1", 0, 64))?.[0] ?? "";
 }
 
 /** @throws Error if the bytes after the name are malformed. */
@@ -92,10 +92,10 @@ export function describeTypedCall(call: Uint8Array): string | null {
   if (readReplyStatus(call) !== null) return "(invalid call)";
   const name = readCallName(call);
   if (!hasMagic(call.subarray(name.length))) return null;
-  if (call.length > DESCRIBED_MAX_BYTES) return `${name} (${call.length} bytes)`;
+  if (call.length > INPUT_PREVIEW_MAX_BYTES) return `${name} (${call.length} bytes)`;
   try {
-    const layout = { breakLength: Infinity, compact: true, depth: 1, maxArrayLength: 6 };
-    return `${name} ${inspect(readCallInput(call, name), layout)}`;
+    const inspectOptions = { breakLength: Infinity, compact: true, depth: 1, maxArrayLength: 6 };
+    return `${name} ${inspect(readCallInput(call, name), inspectOptions)}`;
   } catch {
     return null;
   }

@@ -98,23 +98,23 @@ export function checkDataKey<Key>(key: Key): Key {
 
 /** @throws TypeError if the value is not plain data. */
 export function flatten(root: unknown, options: FlattenOptions = {}): unknown[] {
-  const ids = new Map<object, number>();
+  const idByObject = new Map<object, number>();
   const toCell = (input: unknown, key?: unknown): unknown => {
     if (isScalar(input)) return scalarCell(input);
     if (typeof input !== "object") throw notDataError(`a ${typeof input}`, key);
     const original = options.originals?.get(input);
     if (original !== undefined && options.keepsOriginal?.(original) === true) return () => original;
     const value = original ?? (input as object);
-    const id = ids.get(value);
+    const id = idByObject.get(value);
     if (id !== undefined) return tagged("reference", id);
     const kind = dataKind(value);
     if (kind === null) throw notDataError(`an instance of ${value.constructor?.name}`, key);
     if (options.isChecked !== true) checkProperties(value, kind, key);
-    ids.set(value, ids.size);
-    return tagged(kind, payload(value, kind));
+    idByObject.set(value, idByObject.size);
+    return tagged(kind, objectCellContent(value, kind));
   };
   const cells = [toCell(root)];
-  for (const value of ids.keys()) {
+  for (const value of idByObject.keys()) {
     const kind = dataKind(value);
     if (kind === "Array") for (const item of value as unknown[]) cells.push(toCell(item));
     else if (kind === "Set") {
@@ -138,15 +138,15 @@ function scalarCell(value: unknown): unknown {
   if (typeof value === "string") {
     // Fall back to UTF-16 for strings that UTF-8 would change: it cannot encode lone surrogates,
     // and its decoder drops a leading byte order mark.
-    const isSafe = value.isWellFormed() && !value.startsWith("\uFEFF");
-    return isSafe ? value : tagged("utf16", Buffer.from(value, "utf16le"));
+    const survivesUtf8 = value.isWellFormed() && !value.startsWith("\uFEFF");
+    return survivesUtf8 ? value : tagged("utf16", Buffer.from(value, "utf16le"));
   }
   // NaN is encoded as a constant because its bit pattern depends on the processor.
   const constant = CONSTANTS.findIndex((one) => Object.is(one, value));
   return constant === -1 ? value : tagged("constant", constant);
 }
 
-function payload(value: object, kind: DataKind): unknown {
+function objectCellContent(value: object, kind: DataKind): unknown {
   if (kind === "Uint8Array" || kind === "Buffer") return value;
   if (kind === "Date") return String((value as Date).getTime());
   if (kind === "Map" || kind === "Set") return (value as Set<unknown>).size;
@@ -175,14 +175,14 @@ function checkProperties(value: object, kind: DataKind, parentKey: unknown): voi
 export function unflatten(cells: readonly unknown[]): unknown {
   const objects: object[] = [];
   const sizes: number[] = [];
-  let at = 0;
-  const next = (): unknown => {
-    const cell = at < cells.length ? cells[at++] : malformed();
+  let cellIndex = 0;
+  const readNextValue = (): unknown => {
+    const cell = cellIndex < cells.length ? cells[cellIndex++] : throwMalformed();
     if (isScalar(cell)) return cell;
     if (typeof cell === "function") return (cell as () => object)();
-    const [code, content] = Array.isArray(cell) ? (cell as unknown[]) : malformed();
+    const [code, content] = Array.isArray(cell) ? (cell as unknown[]) : throwMalformed();
     const tag = TAGS[Number(code)];
-    if (tag === "reference") return objects[Number(content)] ?? malformed();
+    if (tag === "reference") return objects[Number(content)] ?? throwMalformed();
     if (tag === "constant") return CONSTANTS[Number(content)];
     const isContainer = typeof content === "number";
     const value = isContainer ? createContainer(tag) : createLeaf(tag, content);
@@ -192,16 +192,16 @@ export function unflatten(cells: readonly unknown[]): unknown {
     }
     return value;
   };
-  const root = next();
+  const root = readNextValue();
   for (const [id, object] of objects.entries()) {
     for (let left = sizes[id] ?? 0; left > 0; left -= 1) {
-      if (Array.isArray(object)) object.push(next());
-      else if (object instanceof Set) object.add(checkDataKey(next()));
-      else if (object instanceof Map) object.set(checkDataKey(next()), next());
-      else setOwn(object, String(checkDataKey(next())), next());
+      if (Array.isArray(object)) object.push(readNextValue());
+      else if (object instanceof Set) object.add(checkDataKey(readNextValue()));
+      else if (object instanceof Map) object.set(checkDataKey(readNextValue()), readNextValue());
+      else setOwn(object, String(checkDataKey(readNextValue())), readNextValue());
     }
   }
-  return at === cells.length ? root : malformed();
+  return cellIndex === cells.length ? root : throwMalformed();
 }
 
 function createContainer(tag: Tag | undefined): object {
@@ -209,7 +209,7 @@ function createContainer(tag: Tag | undefined): object {
   if (tag === "Dictionary") return Object.create(null) as object;
   if (tag === "Array") return [];
   if (tag === "Map") return new Map();
-  return tag === "Set" ? new Set() : malformed();
+  return tag === "Set" ? new Set() : throwMalformed();
 }
 
 function createLeaf(tag: Tag | undefined, content: unknown): object | string | bigint {
@@ -223,9 +223,9 @@ function createLeaf(tag: Tag | undefined, content: unknown): object | string | b
     if (tag === "Buffer") return Buffer.from(new Uint8Array(content).buffer);
     if (tag === "utf16") return Buffer.from(content).toString("utf16le");
   }
-  return malformed();
+  return throwMalformed();
 }
 
-function malformed(): never {
+function throwMalformed(): never {
   throw new Error("the encoded value is malformed");
 }

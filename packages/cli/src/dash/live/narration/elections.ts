@@ -7,7 +7,7 @@ import {
 } from "../../../playback/trace-event.ts";
 import type { LiveEvent } from "../activity.ts";
 import {
-  idsOf,
+  nodeIdsOf,
   isRecent,
   mayReach,
   type LiveContext,
@@ -88,19 +88,19 @@ function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration
   const votes = voteClauses(voteRepliesIn(term, relevantEvents));
   const majority =
     configuration.votersOutgoing.length > 0 ? "majorities of both C_old and C_new" : "a majority";
-  const result = `${nodeId} has ${majority} and is the leader`;
+  const winClause = `${nodeId} has ${majority} and is the leader`;
   const rival = leaders.find((one) => one.nodeId !== nodeId && one.after.term === term);
   if (rival !== undefined) {
-    const text = `${result} of term ${term}. But so is ${rival.nodeId}: two leaders in one term can both commit. Raft forbids this.`;
+    const text = `${winClause} of term ${term}. But so is ${rival.nodeId}: two leaders in one term can both commit. Raft forbids this.`;
     return { text, atMs, recencyBonus: 0.5 };
   }
   const staleLeader = leaders.find(({ after }) => after.term < term);
   if (staleLeader !== undefined) {
-    const text = `${result} of term ${term}. ${staleLeader.nodeId} has not heard of that term and still leads term ${staleLeader.after.term}, but can commit no new write.`;
+    const text = `${winClause} of term ${term}. ${staleLeader.nodeId} has not heard of that term and still leads term ${staleLeader.after.term}, but can commit no new write.`;
     return { text, atMs, recencyBonus: 0.5 };
   }
-  const fullText = [...openingClause(term, relevantEvents), ...votes, result].join("; ");
-  const shortText = `${result} of term ${term}.`;
+  const fullText = [...campaignStartClause(term, relevantEvents), ...votes, winClause].join("; ");
+  const shortText = `${winClause} of term ${term}.`;
   return {
     text: firstThatFits(`${fullText}.`, [...votes, shortText].join("; "), shortText),
     atMs,
@@ -161,9 +161,9 @@ function campaignText(
   const candidates = candidatesIn(term, events);
   const granted = replies.filter(isGranted);
   // Omit refusals by nodes that have already voted in this term, since those are expected.
-  const voters = new Set([...candidates, ...idsOf(granted)]);
-  const refusals = refusalClauses(replies.filter(({ nodeId }) => !voters.has(nodeId)));
-  const mayWin = candidates.some((candidate) =>
+  const alreadyVoted = new Set([...candidates, ...nodeIdsOf(granted)]);
+  const refusals = refusalClauses(replies.filter(({ nodeId }) => !alreadyVoted.has(nodeId)));
+  const hasCandidateWithQuorum = candidates.some((candidate) =>
     hasQuorum(
       configuration,
       (id) =>
@@ -177,11 +177,11 @@ function campaignText(
   const awaitsReplies =
     nonCandidates.length === 0 ? replies.length === 0 : !nonCandidates.some(hasAnswered);
   let sentenceEnd = `: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
-  if (awaitsReplies || mayWin) sentenceEnd = "…";
+  if (awaitsReplies || hasCandidateWithQuorum) sentenceEnd = "…";
   else if (refusals.length > 0) sentenceEnd = ".";
   const requestClause = `${subjectAndVerb(candidates, "asks", "ask")} for votes in term ${term}`;
   const wordings = [
-    [...openingClause(term, events), ...voteClauses(replies), ...refusals],
+    [...campaignStartClause(term, events), ...voteClauses(replies), ...refusals],
     [requestClause, ...voteClauses(replies), ...refusals],
     [requestClause, ...refusals.slice(0, 1)],
   ];
@@ -193,7 +193,7 @@ function preVoteText({ nodeId, term }: LiveEvent, replies: readonly VoteReply[])
   if (replies.length === 0) {
     return `${requestClause}: it raises its term only if a majority would vote for it…`;
   }
-  const granted = idsOf(replies.filter(isGranted));
+  const granted = nodeIdsOf(replies.filter(isGranted));
   const grants = granted.length === 0 ? [] : [subjectAndVerb(granted, "agrees", "agree")];
   const refusals = refusalClauses(replies.filter((one) => !isGranted(one)));
   const wordings = [
@@ -204,10 +204,12 @@ function preVoteText({ nodeId, term }: LiveEvent, replies: readonly VoteReply[])
 }
 
 function candidatesIn(term: number, events: readonly LiveEvent[]): string[] {
-  return idsOf(events.filter((event) => event.term === term && isTransition(event, "candidate")));
+  return nodeIdsOf(
+    events.filter((event) => event.term === term && isTransition(event, "candidate")),
+  );
 }
 
-function openingClause(term: number, events: readonly LiveEvent[]): string[] {
+function campaignStartClause(term: number, events: readonly LiveEvent[]): string[] {
   const candidates = candidatesIn(term, events);
   if (candidates.length === 0) return [];
   const isHandover = events.some(
@@ -261,7 +263,7 @@ function voteClauses(replies: readonly VoteReply[]): string[] {
   const byCandidate = Map.groupBy(replies.filter(isGranted), ({ fact }) => fact.peer);
   return Array.from(
     byCandidate,
-    ([id, group]) => `${subjectAndVerb(idsOf(group), "votes", "vote")} for ${id}`,
+    ([id, group]) => `${subjectAndVerb(nodeIdsOf(group), "votes", "vote")} for ${id}`,
   );
 }
 
@@ -275,7 +277,7 @@ function refusalClauses(refusals: readonly VoteReply[]): string[] {
   );
   return Array.from(byReason, ([reason, group]) =>
     reason === undefined
-      ? subjectAndVerb(idsOf(group), "refuses", "refuse")
-      : `${subjectAndVerb(idsOf(group), "refuses", "refuse, each")} because ${reason}`,
+      ? subjectAndVerb(nodeIdsOf(group), "refuses", "refuse")
+      : `${subjectAndVerb(nodeIdsOf(group), "refuses", "refuse, each")} because ${reason}`,
   );
 }

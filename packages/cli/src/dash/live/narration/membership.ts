@@ -1,6 +1,6 @@
 import { formatList } from "../../../output/format-list.ts";
 import type { LiveEvent } from "../activity.ts";
-import { appendedBy, entriesBetween, committedBy } from "../entries.ts";
+import { entriesAppendedIn, entriesBetween, entriesCommittedIn } from "../entries.ts";
 import { knownHoldersOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
@@ -20,7 +20,9 @@ export function narrateMembership(context: LiveContext): Narration[] {
     const isRunning = context.runningNodes.some((one) => one.nodeId === nodeId);
     if (
       isRunning &&
-      committedBy(event).some((entry) => entry.kind === "new" && isCurrentConfiguration(entry))
+      entriesCommittedIn(event).some(
+        (entry) => entry.kind === "new" && isCurrentConfiguration(entry),
+      )
     ) {
       const retirementText = configuration.voters.includes(nodeId)
         ? ""
@@ -29,7 +31,7 @@ export function narrateMembership(context: LiveContext): Narration[] {
       return [{ text, atMs, recencyBonus: 0.9 }];
     }
     const leader = stateIfStillLeader(event, context);
-    const entry = appendedBy(event).find(isCurrentConfiguration);
+    const entry = entriesAppendedIn(event).find(isCurrentConfiguration);
     if (
       leader === undefined ||
       entry === undefined ||
@@ -37,12 +39,13 @@ export function narrateMembership(context: LiveContext): Narration[] {
     ) {
       return [];
     }
-    const text = entry.kind === "members" ? learnerText(event) : membershipChangeText(leader);
+    const text =
+      entry.kind === "members" ? addedLearnersText(event) : uncommittedChangeText(leader);
     return text === null ? [] : [{ text, atMs, recencyBonus: 0.85 }];
   });
 }
 
-function learnerText({ nodeId, configuration, detailBefore }: LiveEvent): string | null {
+function addedLearnersText({ nodeId, configuration, detailBefore }: LiveEvent): string | null {
   const added = configuration.learners.filter(
     (id) => detailBefore?.configuration.learners.includes(id) === false,
   );
@@ -54,7 +57,7 @@ function learnerText({ nodeId, configuration, detailBefore }: LiveEvent): string
  * Describes the step of a membership change that a leader has appended but not committed. Null if
  * there is none.
  */
-export function membershipChangeText(leader: LiveEvent): string | null {
+export function uncommittedChangeText(leader: LiveEvent): string | null {
   const { nodeId, after, configuration, detail } = leader;
   const entry = entriesBetween(leader, after.commitIndex).find(
     ({ index }) => index === detail?.configurationIndex,

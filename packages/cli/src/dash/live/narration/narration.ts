@@ -1,6 +1,6 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { formatList } from "../../../output/format-list.ts";
-import { SINGULAR } from "../../diagram/tally.ts";
+import { SINGULAR_NOUNS } from "../../diagram/tally.ts";
 import type { LiveEvent } from "../activity.ts";
 import { countVoters, type LiveContext } from "../live-context.ts";
 
@@ -39,13 +39,13 @@ export function subjectAndVerb(ids: readonly NodeId[], singular: string, plural:
 export function describeQuorumCount(
   configuration: Configuration,
   ids: readonly NodeId[],
-  pluralNoun: keyof typeof SINGULAR,
+  pluralNoun: keyof typeof SINGULAR_NOUNS,
   purpose = "",
 ): string {
   const { count, needed, inNewConfig } = countVoters(configuration, ids);
   return inNewConfig === undefined
     ? `${count} of the ${needed} ${pluralNoun} that it needs${purpose}`
-    : `${count} ${count === 1 ? SINGULAR[pluralNoun] : pluralNoun} in C_old (needs ${needed}) and ${inNewConfig.count} in C_new (needs ${inNewConfig.needed})`;
+    : `${count} ${count === 1 ? SINGULAR_NOUNS[pluralNoun] : pluralNoun} in C_old (needs ${needed}) and ${inNewConfig.count} in C_new (needs ${inNewConfig.needed})`;
 }
 
 /**

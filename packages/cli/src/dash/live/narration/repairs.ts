@@ -8,8 +8,8 @@ import {
   isMessageEvent,
   type TraceEvent,
 } from "../../../playback/trace-event.ts";
-import { entriesBetween, namedEntries } from "../entries.ts";
-import { hasEntry, idsOf, type LiveContext } from "../live-context.ts";
+import { entriesBetween, mentionableEntries } from "../entries.ts";
+import { hasEntry, nodeIdsOf, type LiveContext } from "../live-context.ts";
 import { firstThatFits, lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
 type MessageTraceEvent = TraceEvent<MessageFact>;
@@ -20,7 +20,7 @@ export function narrateRepairs(context: LiveContext): Narration[] {
   const messageEvents = context.recentEvents
     .filter(isMessageEvent)
     .filter(({ fact }) => context.leaders.some(({ after }) => after.term === fact.message.term));
-  const rejections = messageEvents.filter(isMismatch);
+  const rejections = messageEvents.filter(isLogMismatchRejection);
   const appends = messageEvents.filter(
     ({ fact }) => fact.kind === "receive" && fact.message.type === "AppendEntries",
   );
@@ -29,13 +29,13 @@ export function narrateRepairs(context: LiveContext): Narration[] {
   const lastOverwrites = lastBatch(overwrites, context);
   return [
     ...narrateRejections(lastBatch(sentRejections, context), lastOverwrites, context),
-    ...narrateStepBack(lastBatch(rejections.filter(lowersNextIndex), context)),
-    ...narrateCatchUp(lastBatch(appends.filter(catchesUp), context), context),
+    ...narrateNextIndexDecrease(lastBatch(rejections.filter(lowersNextIndex), context)),
+    ...narrateCatchUp(lastBatch(appends.filter(isCatchUpAppend), context), context),
     ...narrateOverwrites(lastOverwrites, context),
   ];
 }
 
-function isMismatch(event: MessageTraceEvent): event is Rejection {
+function isLogMismatchRejection(event: MessageTraceEvent): event is Rejection {
   const { message } = event.fact;
   return message.type === "AppendEntriesReply" && !message.success && message.conflictIndex > 0;
 }
@@ -47,7 +47,7 @@ function narrateRejections(
 ): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
-  const ids = idsOf(batch);
+  const ids = nodeIdsOf(batch);
   const { peer, message } = last.fact;
   const { prevLogIndex, conflictIndex, conflictTerm } = message;
   const rejectClause = `${subjectAndVerb(ids, "rejects", "reject")} ${peer}'s AppendEntries`;
@@ -68,8 +68,8 @@ function narrateRejections(
   );
   const haveSamePrevIndex = batch.every(({ fact }) => fact.message.prevLogIndex === prevLogIndex);
   const combinedWordings = [
-    describeDrops(simultaneousOverwrites),
-    `${subjectAndVerb(idsOf(simultaneousOverwrites), "drops", "drop")} entries`,
+    describeDroppedEntries(simultaneousOverwrites),
+    `${subjectAndVerb(nodeIdsOf(simultaneousOverwrites), "drops", "drop")} entries`,
   ].map(
     (drops) =>
       `${rejectClause}, lacking ${haveSamePrevIndex ? `${peer}'s entry ${prevLogIndex}` : "the preceding entry"}. ${drops}, in conflict with ${peer}'s log.`,
@@ -85,15 +85,19 @@ function narrateRejections(
 
 function describeMismatches(
   batch: readonly Rejection[],
-  nameOf: (index: number) => string,
+  describeEntry: (index: number) => string,
 ): string {
   const clauseOf = ({ fact: { message } }: Rejection, ids: readonly string[]): string =>
     message.conflictTerm === null
-      ? `${subjectAndVerb(ids, "lacks", "lack")} ${nameOf(message.prevLogIndex)}`
-      : `${subjectAndVerb(ids, "has", "have")} ${nameOf(message.prevLogIndex)} from another term`;
-  const withSameMismatch = (one: Rejection): Rejection[] =>
-    batch.filter((other) => clauseOf(other, []) === clauseOf(one, []));
-  return [...new Set(batch.map((one) => clauseOf(one, idsOf(withSameMismatch(one)))))]
+      ? `${subjectAndVerb(ids, "lacks", "lack")} ${describeEntry(message.prevLogIndex)}`
+      : `${subjectAndVerb(ids, "has", "have")} ${describeEntry(message.prevLogIndex)} from another term`;
+  const withSameMismatch = (rejection: Rejection): Rejection[] =>
+    batch.filter((other) => clauseOf(other, []) === clauseOf(rejection, []));
+  return [
+    ...new Set(
+      batch.map((rejection) => clauseOf(rejection, nodeIdsOf(withSameMismatch(rejection)))),
+    ),
+  ]
     .toSorted()
     .join("; ");
 }
@@ -107,24 +111,24 @@ function lowersNextIndex({ fact: { kind, peer }, detail, detailBefore }: Rejecti
   return kind === "receive" && nextIndexIn(detail, peer) < nextIndexIn(detailBefore, peer);
 }
 
-function narrateStepBack(batch: readonly Rejection[]): Narration[] {
+function narrateNextIndexDecrease(batch: readonly Rejection[]): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
   const nextIndexByPeer = new Map(
     batch.map(({ fact: { peer }, detail }) => [peer, nextIndexIn(detail, peer)]),
   );
   const peers = [...nextIndexByPeer.keys()].toSorted();
-  const byIndex = Map.groupBy(peers, (peer) => nextIndexByPeer.get(peer));
+  const peersByNextIndex = Map.groupBy(peers, (peer) => nextIndexByPeer.get(peer));
   const newIndexesText = Array.from(
-    byIndex,
+    peersByNextIndex,
     ([index, ids]) => `to ${index} for ${formatList(ids)}`,
   ).join(", ");
-  const start = `After the rejection${peers.length > 1 ? "s" : ""}, ${last.nodeId} steps nextIndex back`;
-  const why = "to find the last entry on which the logs agree";
+  const openingClause = `After the rejection${peers.length > 1 ? "s" : ""}, ${last.nodeId} steps nextIndex back`;
+  const purposeClause = "to find the last entry on which the logs agree";
   const text = firstThatFits(
-    `${start} ${newIndexesText} and tries again from there, ${why}.`,
-    `${start} ${newIndexesText}, ${why}.`,
-    `${start} for ${formatList(peers)}, ${why}.`,
+    `${openingClause} ${newIndexesText} and tries again from there, ${purposeClause}.`,
+    `${openingClause} ${newIndexesText}, ${purposeClause}.`,
+    `${openingClause} for ${formatList(peers)}, ${purposeClause}.`,
   );
   return [{ text, atMs: last.atMs, recencyBonus: 0.2 }];
 }
@@ -139,13 +143,13 @@ function entriesDroppedBy(event: MessageTraceEvent): LoggedEntry[] {
   );
 }
 
-function describeDrops(batch: readonly MessageTraceEvent[]): string {
+function describeDroppedEntries(batch: readonly MessageTraceEvent[]): string {
   const byRange = Map.groupBy(batch, (event) =>
     entriesText(entriesDroppedBy(event)[0]?.index ?? 0, event.before.lastIndex),
   );
   return Array.from(
     byRange,
-    ([range, group]) => `${subjectAndVerb(idsOf(group), "drops", "drop")} ${range}`,
+    ([range, group]) => `${subjectAndVerb(nodeIdsOf(group), "drops", "drop")} ${range}`,
   )
     .toSorted()
     .join(", ");
@@ -154,7 +158,7 @@ function describeDrops(batch: readonly MessageTraceEvent[]): string {
 function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveContext): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
-  const names = formatEntryNames(batch.flatMap(entriesDroppedBy), context);
+  const entryNames = formatEntryNames(batch.flatMap(entriesDroppedBy), context);
   // A committed entry can be overwritten only in a lab scenario that disables one of Raft's safety
   // rules.
   const wasCommitted = batch
@@ -163,46 +167,48 @@ function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveCon
       context.events.some((one) => one.after.commitIndex >= entry.index && hasEntry(one, entry)),
     );
   const commitState = wasCommitted ? "already COMMITTED, but" : "never committed, and";
-  const dropSummary = `${subjectAndVerb(idsOf(batch), "drops", "drop")} entries`;
+  const dropSummary = `${subjectAndVerb(nodeIdsOf(batch), "drops", "drop")} entries`;
   const shortReason = `: ${commitState} in conflict with the log of the leader ${last.fact.peer}`;
   const fullReason = `${shortReason}, whose entries always win.`;
   const text = firstThatFits(
-    describeDrops(batch) + names + fullReason,
-    dropSummary + names + fullReason,
+    describeDroppedEntries(batch) + entryNames + fullReason,
+    dropSummary + entryNames + fullReason,
     `${dropSummary}${shortReason}.`,
   );
-  return [{ text, atMs: last.atMs, recencyBonus: names === "" ? 0.1 : 0.9 }];
+  return [{ text, atMs: last.atMs, recencyBonus: entryNames === "" ? 0.1 : 0.9 }];
 }
 
 function formatEntryNames(entries: readonly LoggedEntry[], context: LiveContext): string {
-  const mentioned = namedEntries(entries, context).filter(
+  const mentioned = mentionableEntries(entries, context).filter(
     ({ isWrite, kind }) => isWrite || kind !== "command",
   );
-  const names = [...new Set(mentioned.map(({ name }) => name))].slice(-3);
-  return names.length === 0 ? "" : ` (with ${formatList(names)})`;
+  const entryNames = [...new Set(mentioned.map(({ name }) => name))].slice(-3);
+  return entryNames.length === 0 ? "" : ` (with ${formatList(entryNames)})`;
 }
 
 /**
  * Whether this AppendEntries helps a lagging follower catch up: its first new entry is already
  * committed, or is from before the leader's term.
  */
-function catchesUp(event: MessageTraceEvent): boolean {
+function isCatchUpAppend(event: MessageTraceEvent): boolean {
   const {
     before,
     fact: { message },
   } = event;
-  const [first] = entriesBetween(event, before.lastIndex);
-  if (first === undefined || message.type !== "AppendEntries") return false;
-  return first.index <= message.leaderCommit || first.term < message.term;
+  const [firstNewEntry] = entriesBetween(event, before.lastIndex);
+  if (firstNewEntry === undefined || message.type !== "AppendEntries") return false;
+  return firstNewEntry.index <= message.leaderCommit || firstNewEntry.term < message.term;
 }
 
 function narrateCatchUp(batch: readonly MessageTraceEvent[], context: LiveContext): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
-  const names = formatEntryNames(
+  const entryNames = formatEntryNames(
     batch.flatMap((one) => entriesBetween(one, one.before.lastIndex)),
     context,
   );
-  const start = `${subjectAndVerb(idsOf(batch), "catches", "catch")} up: the leader ${last.fact.peer} has found where the logs agree, and has sent the entries after that`;
-  return [{ text: firstThatFits(`${start}${names}.`, `${start}.`), atMs: last.atMs }];
+  const openingClause = `${subjectAndVerb(nodeIdsOf(batch), "catches", "catch")} up: the leader ${last.fact.peer} has found where the logs agree, and has sent the entries after that`;
+  return [
+    { text: firstThatFits(`${openingClause}${entryNames}.`, `${openingClause}.`), atMs: last.atMs },
+  ];
 }

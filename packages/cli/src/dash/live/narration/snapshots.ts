@@ -1,5 +1,5 @@
 import type { LiveEvent } from "../activity.ts";
-import { idsOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
+import { nodeIdsOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
 /**
@@ -22,7 +22,9 @@ function narrateSnapshotTaken(batch: readonly LiveEvent[]): Narration[] {
   const last = batch.at(-1);
   if (last?.fact.kind !== "snapshot") return [];
   const { index } = last.fact;
-  const ids = idsOf(batch.filter(({ fact }) => fact.kind === "snapshot" && fact.index === index));
+  const ids = nodeIdsOf(
+    batch.filter(({ fact }) => fact.kind === "snapshot" && fact.index === index),
+  );
   const text = `${subjectAndVerb(ids, "takes", "each take")} a snapshot up to entry ${index}: the saved state stands for those entries, so the log no longer needs them.`;
   return [{ text, atMs: last.atMs, recencyBonus: 0.9 }];
 }
@@ -35,7 +37,7 @@ function narrateTransfer(event: LiveEvent, context: LiveContext): Narration[] {
   }
   if (fact.kind !== "send" || fact.message.type !== "InstallSnapshot") return [];
   const isPeerUnavailable = context.nodes.some(
-    ({ id, absence }) => id === fact.peer && absence !== null,
+    ({ id, unavailableReason }) => id === fact.peer && unavailableReason !== null,
   );
   if (isPeerUnavailable || stateIfStillLeader(event, context) === undefined) return [];
   const { lastIncludedIndex, offset, done } = fact.message;

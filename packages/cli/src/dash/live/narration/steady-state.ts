@@ -4,7 +4,7 @@ import { formatList } from "../../../output/format-list.ts";
 import type { Scene } from "../../diagram/scene.ts";
 import type { LiveEvent } from "../activity.ts";
 import { countVoters, mayReach, type LiveContext } from "../live-context.ts";
-import { membershipChangeText } from "./membership.ts";
+import { uncommittedChangeText } from "./membership.ts";
 import { confirmationText } from "./reads.ts";
 import { orphanedWriteText, pendingWriteText } from "./writes.ts";
 
@@ -14,7 +14,9 @@ import { orphanedWriteText, pendingWriteText } from "./writes.ts";
  */
 export function describeSteadyState(context: LiveContext, scene: Scene): string {
   const { nodes, configuration, leaders } = context;
-  const runningIds = nodes.filter(({ absence }) => absence === null).map(({ id }) => id);
+  const runningIds = nodes
+    .filter(({ unavailableReason }) => unavailableReason === null)
+    .map(({ id }) => id);
   if (runningIds.length === 0) return "No node replies.";
   const [latestLeader, ...olderLeaders] = scene.nodes
     .filter(({ role }) => role === "leader" || role === "deposedLeader")
@@ -30,7 +32,7 @@ export function describeSteadyState(context: LiveContext, scene: Scene): string 
   }
   if (leaders[0] !== undefined) return leaderText(leaders[0], context);
   if (latestLeader !== undefined) return `${latestLeader.id} is the leader.`;
-  if (nodes.some(({ absence }) => absence === "unknown")) {
+  if (nodes.some(({ unavailableReason }) => unavailableReason === "unknown")) {
     return "None of the nodes that reply is the leader.";
   }
   if (configuration !== null && !hasQuorum(configuration, (id) => runningIds.includes(id))) {
@@ -42,13 +44,13 @@ export function describeSteadyState(context: LiveContext, scene: Scene): string 
   );
 }
 
-function minorityText(configuration: Configuration, up: readonly string[]): string {
-  const { count, needed, inNewConfig } = countVoters(configuration, up);
-  const start =
+function minorityText(configuration: Configuration, runningIds: readonly string[]): string {
+  const { count, needed, inNewConfig } = countVoters(configuration, runningIds);
+  const openingClause =
     inNewConfig === undefined
       ? `A majority is ${needed} nodes, and with ${count} running`
       : "Without running majorities of both C_old and C_new";
-  return `${start}, nobody is elected and nothing is committed.`;
+  return `${openingClause}, nobody is elected and nothing is committed.`;
 }
 
 function leaderText(leader: LiveEvent, context: LiveContext): string {
@@ -56,7 +58,7 @@ function leaderText(leader: LiveEvent, context: LiveContext): string {
   const waitingText =
     confirmationText(leader, context) ??
     pendingWriteText(leader, context) ??
-    membershipChangeText(leader);
+    uncommittedChangeText(leader);
   if (waitingText !== null) return waitingText;
   if (!hasQuorum(configuration, (id) => mayReach(nodeId, id, context))) {
     return `${nodeId} still leads term ${after.term}, as it has heard of no later one. But ${nodeId} cannot reach a majority, so it can commit no new write.`;
@@ -65,10 +67,10 @@ function leaderText(leader: LiveEvent, context: LiveContext): string {
   if (otherVoters.length === 0) {
     return `${nodeId} is the only voter, so it is a majority by itself.`;
   }
-  const cutOff = otherVoters.filter((id) =>
+  const cutOffVoters = otherVoters.filter((id) =>
     context.links.some(({ from, to, state }) => from === nodeId && to === id && state === "cut"),
   );
-  return cutOff.length === 0
+  return cutOffVoters.length === 0
     ? `${nodeId} is the leader: each heartbeat that a follower receives resets its election timer, which keeps it from starting an election.`
-    : `${nodeId} is the leader, but its heartbeats cannot reach ${formatList(cutOff)}, where the election timers run down.`;
+    : `${nodeId} is the leader, but its heartbeats cannot reach ${formatList(cutOffVoters)}, where the election timers run down.`;
 }

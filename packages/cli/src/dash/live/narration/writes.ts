@@ -8,15 +8,15 @@ import { formatList } from "../../../output/format-list.ts";
 import { isTransition } from "../../../playback/trace-event.ts";
 import type { LiveEvent } from "../activity.ts";
 import {
-  appendedBy,
+  entriesAppendedIn,
   entriesBetween,
-  committedBy,
+  entriesCommittedIn,
   type NamedEntry,
-  namedEntries,
+  mentionableEntries,
 } from "../entries.ts";
 import {
   hasEntry,
-  idsOf,
+  nodeIdsOf,
   knownHoldersOf,
   mayReach,
   type LiveContext,
@@ -29,9 +29,10 @@ export function narrateWrites(context: LiveContext): Narration[] {
     const leaderEvents = context.recentEvents.filter(
       (event) => stateIfStillLeader(event, context) === leader,
     );
-    const commits = leaderEvents.filter((event) => committedBy(event).length > 0);
+    const commits = leaderEvents.filter((event) => entriesCommittedIn(event).length > 0);
     const lastCommit = commits.findLast(
-      (event) => entryToNarrate(namedEntries(committedBy(event), context), event) !== undefined,
+      (event) =>
+        entryToNarrate(mentionableEntries(entriesCommittedIn(event), context), event) !== undefined,
     );
     return [
       ...commits.flatMap((commit) => narrateLostWrite(commit, context)),
@@ -56,7 +57,7 @@ function entryToNarrate(
 
 function pendingEntry(leader: LiveEvent, context: LiveContext): NamedEntry | undefined {
   return entryToNarrate(
-    namedEntries(entriesBetween(leader, leader.after.commitIndex), context),
+    mentionableEntries(entriesBetween(leader, leader.after.commitIndex), context),
     leader,
   );
 }
@@ -65,9 +66,9 @@ function pendingEntry(leader: LiveEvent, context: LiveContext): NamedEntry | und
 function holdersOf(entry: NamedEntry, { stateByNode, entryAt }: LiveContext): string[] {
   const { index, term, nodeId } = entry;
   const holders = [...stateByNode.values()].filter(
-    (one) => hasEntry(one, entry) && (one.detail?.durableIndex ?? 0) >= index,
+    (nodeState) => hasEntry(nodeState, entry) && (nodeState.detail?.durableIndex ?? 0) >= index,
   );
-  return idsOf(holders).filter(
+  return nodeIdsOf(holders).filter(
     (id) => entryAt(index, term, id)?.text === entryAt(index, term, nodeId)?.text,
   );
 }
@@ -81,17 +82,21 @@ function narratePending(
   if (entry === undefined || text === null) return [];
   const { index } = entry;
   const { recentEvents, messageDelayMs, nowMs } = context;
-  const steps = [
-    ...leaderEvents.filter((event) => appendedBy(event).some((one) => one.index === index)),
+  const appendAndAckEvents = [
+    ...leaderEvents.filter((event) =>
+      entriesAppendedIn(event).some((appendedEntry) => appendedEntry.index === index),
+    ),
     ...recentEvents.filter(
       (event) => event.term === leader.after.term && acknowledges(event, index),
     ),
   ];
   // Wait one message delay after a win, so that the election's result is narrated first.
-  const wins = leaderEvents
+  const delayedWinTimes = leaderEvents
     .filter((event) => isTransition(event, "won"))
     .map(({ atMs }) => atMs + messageDelayMs);
-  const times = [...steps.map(({ atMs }) => atMs), ...wins].filter((atMs) => atMs <= nowMs);
+  const times = [...appendAndAckEvents.map(({ atMs }) => atMs), ...delayedWinTimes].filter(
+    (atMs) => atMs <= nowMs,
+  );
   const recencyBonus = entry.term < leader.after.term ? 0.05 : 0;
   return times.length === 0 ? [] : [{ text, atMs: Math.max(...times), recencyBonus }];
 }
@@ -137,15 +142,15 @@ export function pendingWriteText(leader: LiveEvent, context: LiveContext): strin
 
 function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
   const { nodeId, after, atMs } = commit;
-  const entries = namedEntries(committedBy(commit), context);
+  const entries = mentionableEntries(entriesCommittedIn(commit), context);
   const entry = entryToNarrate(entries, commit);
   if (entry === undefined) return [];
   const { name, index, term } = entry;
   const outcome = context.entryAt(index, term, nodeId)?.outcome;
-  const original = entries.find((one) => one.name === name && one.term < term);
+  const original = entries.find((candidate) => candidate.name === name && candidate.term < term);
   let text: string;
   if (term < after.term) {
-    text = inheritedText(commit, entry);
+    text = inheritedCommitText(commit, entry);
   } else if (outcome === "duplicate" && original !== undefined) {
     text = `${nodeId} commits ${name} as entry ${index}, but it is a retry, and is skipped. Entry ${original.index}, the ${name} inherited from term ${original.term}, is committed with it.`;
   } else if (outcome === "duplicate") {
@@ -158,8 +163,12 @@ function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
   return [{ text, atMs, recencyBonus: entry.isWrite ? 0.8 : -0.5 }];
 }
 
-function inheritedText({ nodeId, after, detail }: LiveEvent, { name, term }: NamedEntry): string {
-  const firstIndexOfTerm = detail?.log.find((one) => one.term === after.term)?.index ?? Infinity;
+function inheritedCommitText(
+  { nodeId, after, detail }: LiveEvent,
+  { name, term }: NamedEntry,
+): string {
+  const firstIndexOfTerm =
+    detail?.log.find((logEntry) => logEntry.term === after.term)?.index ?? Infinity;
   // A lab scenario may disable the rule against committing older terms' entries by counting
   // replicas (Raft §5.4.2), to show why it is needed.
   return firstIndexOfTerm > (detail?.commitIndex ?? 0)
@@ -196,13 +205,13 @@ function committedText(
  */
 function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] {
   const { nodeId, after, atMs } = commit;
-  const noopEntry = committedBy(commit).find(
+  const noopEntry = entriesCommittedIn(commit).find(
     ({ kind, term }) => kind === "noop" && term === after.term,
   );
   if (noopEntry === undefined) return [];
   const firstKnownIndex = commit.detail?.log[0]?.index ?? Infinity;
   return [...context.stateByNode.values()].flatMap((state) => {
-    const lostEntry = namedEntries(
+    const lostEntry = mentionableEntries(
       entriesBetween(state, state.after.commitIndex),
       context,
     ).findLast(
@@ -213,8 +222,8 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
         (entry.isWrite || entry.kind !== "command"),
     );
     if (lostEntry === undefined) return [];
-    const holders = idsOf(
-      [...context.stateByNode.values()].filter((one) => hasEntry(one, lostEntry)),
+    const holders = nodeIdsOf(
+      [...context.stateByNode.values()].filter((nodeState) => hasEntry(nodeState, lostEntry)),
     );
     const text = `${nodeId} commits entry ${noopEntry.index} of term ${after.term}, and its log lacks ${lostEntry.name} of term ${lostEntry.term}. That entry can never be committed now, so ${formatList(holders)} will drop it.`;
     return [{ text, atMs }];
@@ -232,13 +241,13 @@ export function orphanedWriteText(context: LiveContext): string | null {
     .toSorted((one, other) => other.after.term - one.after.term);
   if (oldLeader === undefined || runningNodes.length === 0) return null;
   const highestCommitIndex = Math.max(...runningNodes.map(({ after }) => after.commitIndex));
-  const entry = namedEntries(entriesBetween(oldLeader, highestCommitIndex), context).at(-1);
+  const entry = mentionableEntries(entriesBetween(oldLeader, highestCommitIndex), context).at(-1);
   if (entry === undefined) return null;
-  const holders = idsOf(runningNodes.filter((one) => hasEntry(one, entry)));
+  const holders = nodeIdsOf(runningNodes.filter((nodeState) => hasEntry(nodeState, entry)));
   const { nodeId, after } = oldLeader;
   if (entry.index <= after.commitIndex) {
     return `${nodeId} committed ${entry.name}, but is gone before the others heard so. A majority has the entry, so only a node that has it can win the next election.`;
   }
-  const where = holders.length === 0 ? "on no running node" : `on ${formatList(holders)}`;
-  return `The leader ${nodeId} is gone, and ${entry.name} is ${where}, not known to be committed: the next leader's log decides whether it is kept.`;
+  const locationClause = holders.length === 0 ? "on no running node" : `on ${formatList(holders)}`;
+  return `The leader ${nodeId} is gone, and ${entry.name} is ${locationClause}, not known to be committed: the next leader's log decides whether it is kept.`;
 }

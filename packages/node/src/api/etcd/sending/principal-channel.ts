@@ -9,7 +9,7 @@ export type CallerContext = RequestContext & { caller: Caller };
 /**
  * Creates the context in which the node handles an etcd client's requests. The client's writes may
  * be batched with others into one log entry.
- * `onLineage` receives the cluster's leadership history, which lets native clients detect a
+ * `onHistoryUpdate` receives the cluster's leadership history, which lets native clients detect a
  * restore. etcd clients have no use for that history, so the callback does nothing.
  */
 export function contextFor(caller: Caller): CallerContext {
@@ -17,10 +17,10 @@ export function contextFor(caller: Caller): CallerContext {
     caller,
     sharesEntries: true,
     allowsForwarding: true,
-    onLineage: () => undefined,
+    onHistoryUpdate: () => undefined,
     whenWritable: (_requestId, build) => build(),
     // Concurrent etcd calls are unordered, so no call needs to hold back later ones.
-    hold: () => () => undefined,
+    holdLaterRequests: () => () => undefined,
   };
 }
 
@@ -32,7 +32,7 @@ export function contextFor(caller: Caller): CallerContext {
  */
 export class PrincipalChannel {
   readonly sessions: SessionPool;
-  readonly #parts: NodeParts;
+  readonly #nodeParts: NodeParts;
   readonly #requestContext: CallerContext;
   /**
    * Lease keep-alives are forwarded separately, so that they do not wait behind other clients'
@@ -42,7 +42,7 @@ export class PrincipalChannel {
   #refCount = 0;
 
   constructor(parts: NodeParts, caller: Caller) {
-    this.#parts = parts;
+    this.#nodeParts = parts;
     this.#requestContext = contextFor(caller);
     this.#keepAliveContext = contextFor(caller);
     this.sessions = new SessionPool(parts.clock, (reply) =>
@@ -59,7 +59,7 @@ export class PrincipalChannel {
     const context =
       request.type === "LeaseKeepAlive" ? this.#keepAliveContext : this.#requestContext;
     context.caller = caller;
-    this.#parts.service.handle(request, context, reply);
+    this.#nodeParts.service.handle(request, context, reply);
   }
 
   /**
@@ -73,34 +73,34 @@ export class PrincipalChannel {
   release(): void {
     this.#refCount -= 1;
     if (this.#refCount > 0) return;
-    this.#parts.service.release(this.#requestContext);
-    this.#parts.service.release(this.#keepAliveContext);
+    this.#nodeParts.service.release(this.#requestContext);
+    this.#nodeParts.service.release(this.#keepAliveContext);
   }
 }
 
 /** The channel of each principal. */
 export class PrincipalChannels {
-  readonly #parts: NodeParts;
+  readonly #nodeParts: NodeParts;
   readonly #channels = new Map<string, PrincipalChannel>();
-  #sweepAtSize = 0;
+  #pruneAtSize = 0;
 
   constructor(parts: NodeParts) {
-    this.#parts = parts;
+    this.#nodeParts = parts;
   }
 
   getOrCreate(caller: Caller): PrincipalChannel {
     const key = JSON.stringify([caller.principal, caller.node, caller.isEncrypted]);
     let channel = this.#channels.get(key);
     if (channel === undefined) {
-      if (this.#channels.size >= this.#sweepAtSize) this.#sweep();
-      channel = new PrincipalChannel(this.#parts, caller);
+      if (this.#channels.size >= this.#pruneAtSize) this.#pruneUnusedChannels();
+      channel = new PrincipalChannel(this.#nodeParts, caller);
       this.#channels.set(key, channel);
     }
     return channel;
   }
 
-  #sweep(): void {
+  #pruneUnusedChannels(): void {
     for (const [key, channel] of this.#channels) if (channel.isUnused) this.#channels.delete(key);
-    this.#sweepAtSize = 2 * this.#channels.size;
+    this.#pruneAtSize = 2 * this.#channels.size;
   }
 }

@@ -2,11 +2,11 @@ import type { ClientReply, ClientRequest, ErrorReply, RangeReply, ReplyTo } from
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { Caller, RequestContext } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
-import { RefusedError, timedOut } from "../errors.ts";
+import { RefusedError, timedOutError } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { ClientConnection } from "../rpc.ts";
 import { contextFor, type PrincipalChannel } from "./principal-channel.ts";
-import { type CallDeadline, Retries } from "./retries.ts";
+import { type CallDeadline, RetryPolicy } from "./retry-policy.ts";
 import type { Slot } from "./session-pool.ts";
 import { traitsOf } from "../../../service/request-traits.ts";
 import { checkPermission } from "../../../service/access/permission-check.ts";
@@ -71,13 +71,13 @@ export class Sender {
   ): Promise<ReplyTo<Request["type"]>> {
     const { parts, caller, channel, onRevision } = this.#options;
     const pending: PendingRequest = { request, call, slot: null };
-    let retries: Retries | null = null;
+    let retries: RetryPolicy | null = null;
     channel.retain();
     try {
       for (;;) {
         // Wait for the attempt even if the client cancels the call. Otherwise a client that keeps
         // cancelling could pile up any number of pending writes in the log.
-        const reply = await this.#attempt(pending);
+        const reply = await this.#authorizeAndSubmit(pending);
         if (reply.type !== "ErrorReply") {
           this.#releaseSlot(pending, true);
           const { usesLeadersStore } = traitsOf(request.type);
@@ -88,7 +88,7 @@ export class Sender {
           channel.sessions.forget(pending.slot.session);
           this.#releaseSlot(pending, false);
         }
-        retries ??= new Retries(parts, request, caller, call);
+        retries ??= new RetryPolicy(parts, request, caller, call);
         await retries.awaitRetry(reply);
       }
     } finally {
@@ -100,7 +100,7 @@ export class Sender {
   /** Checks the caller's permission for `request`, without sending it. @throws EtcdError */
   async authorize(request: ClientRequest): Promise<void> {
     const { parts, caller } = this.#options;
-    if (parts.service.access.policy.judge(request, caller) === null) return;
+    if (parts.service.access.policy.authorize(request, caller) === null) return;
     const refusal = await this.#checkAccess(request);
     if (refusal !== null) throw new RefusedError(refusal, caller);
   }
@@ -111,10 +111,12 @@ export class Sender {
     return denial === null ? null : parts.service.refuse(request.requestId, denial);
   }
 
-  #attempt(pending: PendingRequest): Promise<ClientReply> {
+  #authorizeAndSubmit(pending: PendingRequest): Promise<ClientReply> {
     const { parts, caller } = this.#options;
     const { request } = pending;
-    if (parts.service.access.policy.judge(request, caller) === null) return this.#submit(pending);
+    if (parts.service.access.policy.authorize(request, caller) === null) {
+      return this.#submit(pending);
+    }
     return this.#checkAccess(request).then<ClientReply>(
       (refusal) => refusal ?? this.#submit(pending),
     );
@@ -123,7 +125,7 @@ export class Sender {
   #submit(pending: PendingRequest): Promise<ClientReply> {
     const { parts, caller, connection, channel } = this.#options;
     let { request } = pending;
-    if (this.#isAbandoned(pending)) throw timedOut();
+    if (this.#isAbandonedWrite(pending)) throw timedOutError();
     if ("session" in request) {
       const slot = (pending.slot ??= channel.sessions.take());
       if (slot === null) return this.#waitForSlotAndSubmit(pending);
@@ -138,7 +140,7 @@ export class Sender {
     });
   }
 
-  #isAbandoned({ request, call }: PendingRequest): boolean {
+  #isAbandonedWrite({ request, call }: PendingRequest): boolean {
     const { isEnded, halfClosedRequestAtMs, needsOutcome } = call;
     if (!isEnded && halfClosedRequestAtMs === null) return false;
     if (needsOutcome === true || CLIENT_REQUESTS[request.type].effect !== "write") return false;
@@ -148,7 +150,7 @@ export class Sender {
 
   async #waitForSlotAndSubmit(pending: PendingRequest): Promise<ClientReply> {
     const slotOrError = await this.#options.channel.sessions.wait(pending.call);
-    if (slotOrError === null) throw timedOut();
+    if (slotOrError === null) throw timedOutError();
     if ("type" in slotOrError) return slotOrError;
     pending.slot = slotOrError;
     return await this.#submit(pending);

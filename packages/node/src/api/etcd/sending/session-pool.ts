@@ -16,7 +16,7 @@ export interface Slot {
 }
 
 /** Sends OpenSession once. */
-type OpenSession = (reply: (reply: ClientReply) => void) => void;
+type SendOpenSession = (reply: (reply: ClientReply) => void) => void;
 
 type Waiter = (result: Slot | ErrorReply | null) => void;
 
@@ -27,27 +27,27 @@ type Waiter = (result: Slot | ErrorReply | null) => void;
  */
 export class SessionPool {
   readonly #clock: Pick<Clock, "nowMs">;
-  readonly #open: OpenSession;
+  readonly #sendOpenSession: SendOpenSession;
   readonly #waiters = new Set<Waiter>();
   #sessions: Session[] = [];
   #isOpening = false;
 
-  constructor(clock: Pick<Clock, "nowMs">, open: OpenSession) {
+  constructor(clock: Pick<Clock, "nowMs">, sendOpenSession: SendOpenSession) {
     this.#clock = clock;
-    this.#open = open;
+    this.#sendOpenSession = sendOpenSession;
   }
 
   /** Whether the pool has no usable session. */
   get isEmpty(): boolean {
     const nowMs = this.#clock.nowMs();
-    return this.#sessions.every((session) => session.isStale(nowMs));
+    return this.#sessions.every((session) => session.isNearExpiry(nowMs));
   }
 
   /** Null if no session has a free slot. */
   take(): Slot | null {
     const nowMs = this.#clock.nowMs();
     for (const session of this.#sessions) {
-      if (session.isStale(nowMs)) this.forget(session);
+      if (session.isNearExpiry(nowMs)) this.forget(session);
       else if (session.hasFreeSlot) return session.take();
     }
     return null;
@@ -69,12 +69,12 @@ export class SessionPool {
   }
 
   /**
-   * Frees the slot of a write that will not be sent again. `isAnswered` means that the store
+   * Frees the slot of a write that will not be sent again. `wasProcessed` means that the store
    * processed the write in this session, which also renewed the session.
    */
-  release({ session, serial }: Slot, isAnswered: boolean): void {
-    session.end(serial);
-    if (isAnswered) session.renewedAtMs = this.#clock.nowMs();
+  release({ session, serial }: Slot, wasProcessed: boolean): void {
+    session.releaseSerial(serial);
+    if (wasProcessed) session.renewedAtMs = this.#clock.nowMs();
     if (this.#waiters.size > 0) this.#serveWaiters();
   }
 
@@ -95,7 +95,7 @@ export class SessionPool {
     this.#isOpening = true;
     // Handle the reply in a microtask: it may arrive while the Raft driver is applying entries,
     // when no write may be proposed.
-    void new Promise<ClientReply>(this.#open).then((reply) => this.#onOpenReply(reply));
+    void new Promise<ClientReply>(this.#sendOpenSession).then((reply) => this.#onOpenReply(reply));
   }
 
   #onOpenReply(reply: ClientReply): void {
@@ -138,7 +138,7 @@ class Session {
    * Whether the session may expire soon. No write starts in such a session, because it could not be
    * retried after the expiry.
    */
-  isStale(nowMs: number): boolean {
+  isNearExpiry(nowMs: number): boolean {
     return nowMs - this.renewedAtMs > this.#ttlMs / 2;
   }
 
@@ -152,7 +152,7 @@ class Session {
     return { sessionId: this.#id, serial, ackedBelow: this.#ackedBelow };
   }
 
-  end(serial: number): void {
+  releaseSerial(serial: number): void {
     this.#isInFlight[serial % LIMITS.sessionWrites.value] = 0;
     while (
       this.#ackedBelow < this.#nextSerial &&

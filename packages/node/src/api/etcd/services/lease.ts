@@ -6,7 +6,7 @@ import { leaseIdOf } from "../../../kv/primitives/lease-id.ts";
 import type { Backend } from "../backend.ts";
 import { etcdError } from "../errors.ts";
 import { readWithinBudget } from "../reply-memory.ts";
-import type { Call, Handlers, RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
+import type { Call, Handlers, RequestMemoryCharge, RequestStream, ResponseStream } from "../rpc.ts";
 import type { Sender } from "../sending/sender.ts";
 import { sendKeysInSlices } from "./lease-key-slices.ts";
 
@@ -14,13 +14,13 @@ import { sendKeysInSlices } from "./lease-key-slices.ts";
  * Reading from a keep-alive stream is paused once this many of its requests are waiting for a
  * response.
  */
-const KEEP_ALIVES_MAX = 1024;
+const PENDING_KEEP_ALIVES_MAX = 1024;
 
 /**
  * The estimated memory for each lease id or key that a reply lists. It covers both the JavaScript
  * object and its encoding, but not the key's own bytes.
  */
-const ITEM_BYTES = 128;
+const LIST_ITEM_OVERHEAD_BYTES = 128;
 
 /**
  * A list of keys that takes more memory than this is encoded and sent in slices, one per event loop
@@ -32,7 +32,7 @@ type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
 
 interface PendingKeepAlive {
   result: KeepAliveResponse | EtcdError | null;
-  readonly memory: RequestMemory | undefined;
+  readonly memory: RequestMemoryCharge | undefined;
 }
 
 export function leaseHandlers(
@@ -51,14 +51,15 @@ export function leaseHandlers(
       const request = { type: "LeaseRevoke", requestId: 1, session: null, leaseId: id } as const;
       return { header: backend.header((await backend.send(request, call)).revision) };
     },
-    LeaseKeepAlive: (call, responses) => Promise.resolve(new KeepAlives(backend, call, responses)),
+    LeaseKeepAlive: (call, responses) =>
+      Promise.resolve(new KeepAliveStream(backend, call, responses)),
     LeaseTimeToLive: (request, call) =>
       readWithinBudget(call, (fitsBudget) => timeToLive(backend, request, call, fitsBudget)),
     LeaseLeases: (_request, call) =>
       readWithinBudget(call, async (fitsBudget) => {
         const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
         const { revision, leases } = await backend.send(request, call);
-        if (!fitsBudget(leases.length * ITEM_BYTES)) return null;
+        if (!fitsBudget(leases.length * LIST_ITEM_OVERHEAD_BYTES)) return null;
         // Yield to the event loop between two slow steps: the request above has sorted all leases,
         // and encoding the reply takes just as long.
         await new Promise<void>((resolve) => backend.parts.clock.soon(resolve));
@@ -86,8 +87,8 @@ export function grant(
  * number, see a positive id.
  */
 function randomLeaseId({ parts: { random } }: Backend): LeaseId {
-  const words = { leaseHigh: random.below(2 ** 31), leaseLow: random.below(2 ** 32) };
-  return leaseIdOf(words) ?? "1";
+  const idHalves = { leaseHigh: random.below(2 ** 31), leaseLow: random.below(2 ** 32) };
+  return leaseIdOf(idHalves) ?? "1";
 }
 
 function toSeconds(durationMs: number): number {
@@ -122,13 +123,13 @@ async function timeToLive(
     const header = backend.header(page.revision);
     if (page.ttlMs === null) return { header, id, ttl: -1 };
     keys = keys.concat(page.keys);
-    const bytes = keys.reduce((sum, { length }) => sum + ITEM_BYTES + 2 * length, 0);
+    const bytes = keys.reduce((sum, { length }) => sum + LIST_ITEM_OVERHEAD_BYTES + 2 * length, 0);
     if (!fitsBudget(bytes)) return null;
     if (page.hasMoreKeys === true) continue;
     const ttl = toSeconds(page.ttlMs);
-    const head = { header, id, ttl, grantedTtl: toSeconds(page.grantedTtlMs) };
-    if (bytes <= UNSLICED_MAX_BYTES) return { ...head, keys };
-    await sendKeysInSlices(call, backend.parts.clock, head, keys);
+    const responseWithoutKeys = { header, id, ttl, grantedTtl: toSeconds(page.grantedTtlMs) };
+    if (bytes <= UNSLICED_MAX_BYTES) return { ...responseWithoutKeys, keys };
+    await sendKeysInSlices(call, backend.parts.clock, responseWithoutKeys, keys);
     return {};
   }
 }
@@ -138,7 +139,7 @@ async function timeToLive(
  * wait for the Raft log. They are answered in order, because some clients match responses to
  * requests by position.
  */
-class KeepAlives implements RequestStream<etcd.LeaseRef> {
+class KeepAliveStream implements RequestStream<etcd.LeaseRef> {
   readonly #backend: Backend;
   readonly #call: Call;
   readonly #sender: Sender;
@@ -161,9 +162,9 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
     });
   }
 
-  onRequest({ id }: etcd.LeaseRef, memory?: RequestMemory): void {
+  onRequest({ id }: etcd.LeaseRef, memory?: RequestMemoryCharge): void {
     const pending: PendingKeepAlive = { result: null, memory };
-    if (this.#queue.push(pending) >= KEEP_ALIVES_MAX) this.#responses.setPaused(true);
+    if (this.#queue.push(pending) >= PENDING_KEEP_ALIVES_MAX) this.#responses.setPaused(true);
     void this.#keepAlive(id).then((result) => {
       pending.result = result;
       this.#flush();
@@ -203,6 +204,6 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
     }
     if (this.#call.isEnded) return;
     if (this.#isHalfClosed && this.#queue.length === 0) responses.end();
-    else if (this.#queue.length <= KEEP_ALIVES_MAX / 2) responses.setPaused(false);
+    else if (this.#queue.length <= PENDING_KEEP_ALIVES_MAX / 2) responses.setPaused(false);
   }
 }

@@ -9,18 +9,21 @@ import type { Call, ClientConnection, Handlers, ResponseStream } from "../rpc.ts
 import { WatchStream } from "../watch/watch-stream.ts";
 import type { WatchCount } from "../watch/watch-table.ts";
 
-const REMOVAL_CHECK_MS = 500;
-const REMOVED = new EtcdError(Code.unavailable, `quorate: ${describeRefusal("notMember", null)}`);
+const REMOVAL_CHECK_INTERVAL_MS = 500;
+const NODE_REMOVED_ERROR = new EtcdError(
+  Code.unavailable,
+  `quorate: ${describeRefusal("notMember", null)}`,
+);
 
 /** The Watch service. All of its streams share one limit on the bytes sent per event loop iteration. */
 export function watchHandlers(backend: Backend): Handlers<"Watch"> {
   const { service, store, clock } = backend.parts;
   const scheduler = new ReplyScheduler(clock);
   const watchCounts = new WeakMap<ClientConnection, WatchCount>();
-  const removal = new RemovalCheck(backend.parts);
+  const removalCheck = new RemovalCheck(backend.parts);
   return {
     Watch: async (call, responses) => {
-      removal.add(call, responses);
+      removalCheck.add(call, responses);
       // Catch up first: on a node that lags or has just started, a watch from "now" would begin in
       // the past. Without a leader, the watch starts anyway, as in etcd.
       await new Promise((resolve) => service.access.catchUp(resolve));
@@ -60,9 +63,9 @@ class RemovalCheck {
    * @throws EtcdError if the node has already been removed.
    */
   add(call: Call, responses: ResponseStream<WatchResponse>): void {
-    if (this.#parts.handshakes.isRetired) throw REMOVED;
+    if (this.#parts.handshakes.isRetired) throw NODE_REMOVED_ERROR;
     this.#streams.add(responses);
-    this.#timer ??= this.#parts.clock.after(REMOVAL_CHECK_MS, () => this.#check());
+    this.#timer ??= this.#parts.clock.after(REMOVAL_CHECK_INTERVAL_MS, () => this.#check());
     call.onEnd(() => {
       this.#streams.delete(responses);
       if (this.#streams.size > 0) return;
@@ -72,8 +75,8 @@ class RemovalCheck {
   }
 
   #check(): void {
-    this.#timer = this.#parts.clock.after(REMOVAL_CHECK_MS, () => this.#check());
+    this.#timer = this.#parts.clock.after(REMOVAL_CHECK_INTERVAL_MS, () => this.#check());
     if (!this.#parts.handshakes.isRetired) return;
-    for (const responses of this.#streams) responses.end(REMOVED);
+    for (const responses of this.#streams) responses.end(NODE_REMOVED_ERROR);
   }
 }

@@ -20,7 +20,7 @@ import type { TlsCredentials } from "../../../security/tls-identity.ts";
  */
 const SIGNED_PREFIX = "quorate etcd token 1\0";
 const TOKEN_MAX_LENGTH = 12 * 1024;
-const CHAIN_MAX = 5;
+const CHAIN_CERTIFICATES_MAX = 5;
 
 export interface Claims {
   readonly user: string;
@@ -45,24 +45,26 @@ export interface ParsedToken {
 
 export function signToken(claims: Claims, { cert, key }: TlsCredentials): string {
   const { user, version, origin, expiresAtMs } = claims;
-  const text = Buffer.from(JSON.stringify([user, version, origin, expiresAtMs]));
+  const claimsJson = Buffer.from(JSON.stringify([user, version, origin, expiresAtMs]));
   const privateKey = createPrivateKey(key);
-  const signature = sign(digestFor(privateKey), signedPayload(text), privateKey);
+  const signature = sign(digestAlgorithmFor(privateKey), signedPayload(claimsJson), privateKey);
   const chain = (pemBlocks(cert, "CERTIFICATE") ?? []).map((pem) =>
     Buffer.from(pem.replaceAll(/-----[^-]+-----/gu, ""), "base64"),
   );
-  return [text, signature, ...chain].map((part) => part.toString("base64url")).join(".");
+  return [claimsJson, signature, ...chain].map((part) => part.toString("base64url")).join(".");
 }
 
 export function parseToken(token: string): ParsedToken | null {
   if (token.length > TOKEN_MAX_LENGTH || !/^[\w.-]+$/u.test(token)) return null;
   const parts = token.split(".");
-  if (parts.length < 3 || parts.length > 2 + CHAIN_MAX) return null;
-  const [text, signature, ...chain] = parts.map((part) => Buffer.from(part, "base64url"));
-  if (text === undefined || signature === undefined) return null;
+  if (parts.length < 3 || parts.length > 2 + CHAIN_CERTIFICATES_MAX) return null;
+  const [claimsJson, signature, ...chain] = parts.map((part) => Buffer.from(part, "base64url"));
+  if (claimsJson === undefined || signature === undefined) return null;
   const verifyClaims = (publicKey: KeyObject): Claims | null => {
-    if (!verify(digestFor(publicKey), signedPayload(text), publicKey, signature)) return null;
-    const [user, version, origin, expiresAtMs] = JSON.parse(text.toString()) as [
+    if (!verify(digestAlgorithmFor(publicKey), signedPayload(claimsJson), publicKey, signature)) {
+      return null;
+    }
+    const [user, version, origin, expiresAtMs] = JSON.parse(claimsJson.toString()) as [
       string,
       number,
       OriginId | null,
@@ -78,6 +80,6 @@ function signedPayload(claims: Buffer): Buffer {
 }
 
 /** The digest algorithm to sign with. Null for EdDSA, which has one built in. */
-function digestFor({ asymmetricKeyType: type }: KeyObject): string | null {
+function digestAlgorithmFor({ asymmetricKeyType: type }: KeyObject): string | null {
   return type === "ec" || type === "rsa" || type === "rsa-pss" ? "sha256" : null;
 }

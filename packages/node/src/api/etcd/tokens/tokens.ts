@@ -18,7 +18,7 @@ export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
  */
 export const TOKEN_IDLE_MS = 300_000;
 /** Tokens are cached by digest, so the cache takes about 2 MiB however long they are. */
-const CACHED_MAX = 4096;
+const CACHED_TOKENS_MAX = 4096;
 
 export interface TokensOptions {
   readonly clusterId: string;
@@ -55,7 +55,7 @@ export class Tokens {
   readonly #options: TokensOptions;
   /** Roughly in the order of last use. */
   readonly #cache = new Map<string, VerifiedToken>();
-  readonly #checks = new WeakMap<TlsCredentials, TrustCheck>();
+  readonly #trustChecks = new WeakMap<TlsCredentials, TrustCheck>();
   /** Caches the latest digest, because each call looks up its token several times in a row. */
   #lastDigest = { token: "", digest: "" };
 
@@ -63,15 +63,21 @@ export class Tokens {
     this.#options = options;
   }
 
-  issue(user: string, version: number): string {
+  issue(user: string, passwordVersion: number): string {
     const { tls, origin, wallMs } = this.#options;
     const expiresAtMs = Math.round(wallMs() + TOKEN_LIFETIME_MS);
-    return signToken({ user, version, origin: origin(), expiresAtMs }, tls.current);
+    return signToken(
+      { user, version: passwordVersion, origin: origin(), expiresAtMs },
+      tls.current,
+    );
   }
 
   /** Whether {@link principalOf} can resolve the token without verifying its signature. */
   isCached(token: string): boolean {
-    return this.#isCurrent(this.#cache.get(this.#digestOf(token)), this.#options.wallMs());
+    return this.#isVerificationCurrent(
+      this.#cache.get(this.#digestOf(token)),
+      this.#options.wallMs(),
+    );
   }
 
   /**
@@ -84,7 +90,9 @@ export class Tokens {
     const digest = this.#digestOf(token);
     const cached = this.#cache.get(digest);
     const verified =
-      cached !== undefined && this.#isCurrent(cached, nowMs) ? cached : this.#verify(token, nowMs);
+      cached !== undefined && this.#isVerificationCurrent(cached, nowMs)
+        ? cached
+        : this.#verify(token, nowMs);
     const isInUse = cached !== undefined && nowMs - cached.lastUsedAtMs < TOKEN_IDLE_MS;
     const isValid =
       verified !== null &&
@@ -97,12 +105,12 @@ export class Tokens {
       return null;
     }
     if (verified !== cached || nowMs - verified.lastUsedAtMs > 1000) {
-      this.#remember(digest, verified, nowMs);
+      this.#cacheAsJustUsed(digest, verified, nowMs);
     }
     return verified.principal;
   }
 
-  #isCurrent(cached: VerifiedToken | undefined, nowMs: number): boolean {
+  #isVerificationCurrent(cached: VerifiedToken | undefined, nowMs: number): boolean {
     return cached?.verifiedWith === this.#options.tls.current && nowMs < cached.recheckAtMs;
   }
 
@@ -113,11 +121,11 @@ export class Tokens {
     return this.#lastDigest.digest;
   }
 
-  #remember(digest: string, verified: VerifiedToken, nowMs: number): void {
+  #cacheAsJustUsed(digest: string, verified: VerifiedToken, nowMs: number): void {
     verified.lastUsedAtMs = nowMs;
     this.#cache.delete(digest);
     this.#cache.set(digest, verified);
-    if (this.#cache.size <= CACHED_MAX) return;
+    if (this.#cache.size <= CACHED_TOKENS_MAX) return;
     const [oldest = ""] = this.#cache.keys();
     this.#cache.delete(oldest);
   }
@@ -130,7 +138,7 @@ export class Tokens {
     try {
       const certificates = parsed.chain.map((der) => new X509Certificate(der));
       const [leaf] = certificates;
-      const issuer = leaf === undefined ? null : nodeNamedBy(leaf, clusterId);
+      const issuer = leaf === undefined ? null : nodeNameInCertificate(leaf, clusterId);
       if (leaf === undefined || issuer === null) return null;
       if (certificates.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
       const check = this.#trustCheckFor(verifiedWith);
@@ -153,9 +161,9 @@ export class Tokens {
     }
   }
 
-  #trustCheckFor(trust: TlsCredentials): TrustCheck {
-    const check = this.#checks.get(trust) ?? new TrustCheck(trust);
-    this.#checks.set(trust, check);
+  #trustCheckFor(credentials: TlsCredentials): TrustCheck {
+    const check = this.#trustChecks.get(credentials) ?? new TrustCheck(credentials);
+    this.#trustChecks.set(credentials, check);
     return check;
   }
 }
@@ -164,7 +172,10 @@ export class Tokens {
  * The name of the node that a certificate identifies, or null if it is not a node of this cluster.
  * As in a TLS handshake, the certificate must have exactly one `quorate://` name.
  */
-function nodeNamedBy({ subjectAltName = "" }: X509Certificate, clusterId: string): string | null {
+function nodeNameInCertificate(
+  { subjectAltName = "" }: X509Certificate,
+  clusterId: string,
+): string | null {
   const uris = subjectAltName.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
   const identity = uris.length === 1 ? parseIdentityUri(uris[0]?.slice(4) ?? "") : null;
   return identity?.kind === "node" && identity.clusterId === clusterId ? identity.name : null;

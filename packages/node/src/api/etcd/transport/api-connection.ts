@@ -15,13 +15,13 @@ import {
   ANONYMOUS_CALLS_MAX,
   CALLS_MAX,
   CONGESTED_BYTES,
-  FRAMES,
+  FRAME_LIMITS,
   LARGE_REQUESTS_MAX_BYTES,
-  OVERHEAD,
+  OVERHEAD_LIMITS,
   SATURATED_BYTES,
 } from "./limits.ts";
 import type { LoginDeadlines, UnauthenticatedConnection } from "./login-deadlines.ts";
-import { Overhead, type OverheadPoll } from "./overhead.ts";
+import { OverheadMeter, type OverheadPoller } from "./overhead-meter.ts";
 import { Semaphore } from "./semaphore.ts";
 import type { SessionLimits } from "./session-limits.ts";
 import type { Job, JobQueue, JobScheduler } from "./job-scheduler.ts";
@@ -38,7 +38,7 @@ export interface SharedConnectionResources {
   readonly jobSchedulers: { readonly users: JobScheduler; readonly strangers: JobScheduler };
   readonly loginDeadlines: LoginDeadlines;
   /** Periodic checks for clients that send far more bytes than their calls need. */
-  readonly overheadPolls: { readonly users: OverheadPoll; readonly strangers: OverheadPoll };
+  readonly overheadPolls: { readonly users: OverheadPoller; readonly strangers: OverheadPoller };
 }
 
 /** The unsent reply of a unary call, or the unsent responses of a stream. */
@@ -48,7 +48,7 @@ interface ConnectionCall {
   readonly name: MethodName;
   readonly isBeingProcessed: boolean;
   /** Whether the call may stay open indefinitely: it is a stream, or waits for a lock. */
-  readonly isOpenEnded: boolean;
+  readonly mayRunIndefinitely: boolean;
   cancel(): void;
   onWritable(): void;
 }
@@ -67,7 +67,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    * Counts the bytes that the client sends beyond what its calls need. `overheadPolls` checks this
    * count periodically.
    */
-  readonly overhead: Overhead;
+  readonly overhead: OverheadMeter;
   /** If the connection was refused, the error with which all of its calls fail. */
   refusal: EtcdError | null;
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
@@ -93,15 +93,15 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   readonly #accounts: ConnectionAccounts;
   readonly #jobs: JobQueue = new Set();
   /** Reads of the store that wait until the connection has room for their replies. */
-  readonly #queuedReads = new Set<() => void>();
+  readonly #queuedStoreReads = new Set<() => void>();
   /** The streams that wait for space in the connection's send buffer, oldest first. */
   readonly #blockedStreams = new Set<ConnectionCall>();
   #closeListeners: (() => void)[] | null = [];
   readonly #unsentBytes: Record<UnsentKind, number> = { reply: 0, stream: 0 };
   #hasReceivedCall = false;
-  #readBytes = 0;
+  #storeBytesRead = 0;
   #framesThisIteration = 0;
-  #framesIteration = -1;
+  #lastCountedIteration = -1;
 
   constructor(
     socket: ClientSocket,
@@ -116,11 +116,11 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.socket = socket;
     this.refusal = refusal;
     this.#shared = shared;
-    this.overhead = new Overhead(socket.stream, shared.clock.nowMs());
+    this.overhead = new OverheadMeter(socket.stream, shared.clock.nowMs());
     this.#accounts = new ConnectionAccounts({
       budget: shared.budget,
       host: { kind: "stranger", name: this.hostName },
-      bytes: CONNECTION_BYTES[this.isEncrypted ? "encrypted" : "plain"],
+      connectionBytes: CONNECTION_BYTES[this.isEncrypted ? "encrypted" : "plain"],
       ownerOf,
       onEvicted: () => this.evict(),
     });
@@ -219,14 +219,14 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
       this.#shared.loginDeadlines.admitOrEvictOthers(this);
     }
     this.#hasReceivedCall = true;
-    this.overhead.credit(OVERHEAD.callBytes);
-    this.#noteFrames(FRAMES.call);
+    this.overhead.addCredit(OVERHEAD_LIMITS.creditBytesPerCall);
+    this.#enforceFrameLimit(FRAME_LIMITS.framesPerOpenedCall);
   }
 
   /** A part of a request's body has arrived. */
   noteBodyChunk(bytes: number): void {
-    this.overhead.recordBodyBytes(OVERHEAD.partBytes + bytes);
-    this.#noteFrames(1);
+    this.overhead.recordBodyBytes(OVERHEAD_LIMITS.creditBytesPerBodyChunk + bytes);
+    this.#enforceFrameLimit(1);
   }
 
   /** Whether a stream's response can be buffered now. If not, `call` is notified once it can. */
@@ -238,14 +238,14 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
 
   add(call: ConnectionCall): void {
     this.calls.add(call);
-    if (call.isOpenEnded) this.#countOpenEnded(1);
+    if (call.mayRunIndefinitely) this.#adjustOpenEndedCallCount(1);
   }
 
   /** Returns false if `call` was removed before. */
   remove(call: ConnectionCall): boolean {
     this.#blockedStreams.delete(call);
     if (!this.calls.delete(call)) return false;
-    if (call.isOpenEnded) this.#countOpenEnded(-1);
+    if (call.mayRunIndefinitely) this.#adjustOpenEndedCallCount(-1);
     return true;
   }
 
@@ -257,36 +257,36 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   whenWritable(read: () => void): void {
     if (
       this.isClosed ||
-      (this.#queuedReads.size === 0 && this.#canSendReplies() && this.#hasSendBudget())
+      (this.#queuedStoreReads.size === 0 && this.#canSendReplies() && this.#hasSendBudget())
     ) {
       read();
     } else {
-      this.#queuedReads.add(read);
+      this.#queuedStoreReads.add(read);
       this.#shared.scheduler.add(this);
     }
   }
 
   noteRead(bytes: number): void {
-    this.#readBytes += bytes;
+    this.#storeBytesRead += bytes;
     this.#shared.scheduler.charge(bytes);
   }
 
   sendNext(): number {
-    const [read] = this.#queuedReads;
+    const [read] = this.#queuedStoreReads;
     if (read === undefined || !(this.isClosed || this.#canSendReplies())) return 0;
-    this.#queuedReads.delete(read);
-    const readBytesBefore = this.#readBytes;
+    this.#queuedStoreReads.delete(read);
+    const readBytesBefore = this.#storeBytesRead;
     read();
-    if (this.#queuedReads.size > 0) this.#shared.scheduler.add(this);
-    return this.#readBytes - readBytesBefore;
+    if (this.#queuedStoreReads.size > 0) this.#shared.scheduler.add(this);
+    return this.#storeBytesRead - readBytesBefore;
   }
 
   /** Adjusts the count of bytes buffered for the client. `bytes` is negative once they are sent. */
   noteUnsent(bytes: number, kind: UnsentKind): void {
     this.#unsentBytes[kind] += bytes;
     if (this.isClosed || bytes > 0) return;
-    if (kind === "stream") this.#unblock();
-    else if (this.#queuedReads.size > 0) this.#shared.scheduler.add(this);
+    if (kind === "stream") this.#resumeBlockedStreams();
+    else if (this.#queuedStoreReads.size > 0) this.#shared.scheduler.add(this);
   }
 
   evict(): void {
@@ -308,11 +308,11 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
       for (const call of this.calls) call.cancel();
       for (const listener of listeners) listener();
       // Queued reads must still run, because the node's service has counted them as pending.
-      if (this.#queuedReads.size > 0) this.#shared.scheduler.add(this);
+      if (this.#queuedStoreReads.size > 0) this.#shared.scheduler.add(this);
     });
   }
 
-  #countOpenEnded(change: number): void {
+  #adjustOpenEndedCallCount(change: number): void {
     this.openEndedCallCount += change;
     this.limits?.setOpenEndedCallCount(
       this.openEndedCallCount,
@@ -324,16 +324,20 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    * Disconnects a client that sends too many frames in one event loop iteration. Throttling is
    * impossible: Node.js parses all data that a socket has ready.
    */
-  #noteFrames(count: number): void {
-    const jobs = this.#jobScheduler();
-    if (this.#framesIteration !== jobs.iteration) this.#framesThisIteration = 0;
-    this.#framesIteration = jobs.iteration;
+  #enforceFrameLimit(count: number): void {
+    const jobScheduler = this.#jobScheduler();
+    if (this.#lastCountedIteration !== jobScheduler.iteration) this.#framesThisIteration = 0;
+    this.#lastCountedIteration = jobScheduler.iteration;
     this.#framesThisIteration += count;
-    jobs.noteFrames(count);
-    const isOverloaded = jobs.frames > FRAMES.strangersMax;
-    const anonymousMax = isOverloaded ? FRAMES.perConnectionWhenOverloaded : FRAMES.strangersMax;
-    const userMax = FRAMES.perStream * (this.limits?.streamsMax ?? CALLS_MAX);
-    if (this.#framesThisIteration > (this.socket.isAuthenticated ? userMax : anonymousMax)) {
+    jobScheduler.noteFrames(count);
+    const isOverloaded = jobScheduler.framesThisIteration > FRAME_LIMITS.unauthenticatedTotalMax;
+    const strangerFramesMax = isOverloaded
+      ? FRAME_LIMITS.perConnectionWhenOverloaded
+      : FRAME_LIMITS.unauthenticatedTotalMax;
+    const userFramesMax = FRAME_LIMITS.perStream * (this.limits?.streamsMax ?? CALLS_MAX);
+    if (
+      this.#framesThisIteration > (this.socket.isAuthenticated ? userFramesMax : strangerFramesMax)
+    ) {
       this.disconnect();
     }
   }
@@ -350,7 +354,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#unsentBytes.stream >= Math.min(SATURATED_BYTES, this.account.largestBytes / 4);
   }
 
-  #unblock(): void {
+  #resumeBlockedStreams(): void {
     for (const call of this.#blockedStreams) {
       if (this.#isStreamBufferFull()) return;
       this.#blockedStreams.delete(call);

@@ -22,35 +22,35 @@ const BUFFERED_MAX_BYTES = 128 * 1024;
 const ACK_WAIT_MS = 1000;
 
 /**
- * Prepares the paused `socket` for node:http2, repairing an invalid `:authority`. Calls `ready`,
+ * Prepares the paused `socket` for node:http2, repairing an invalid `:authority`. Calls `onReady`,
  * now or later, with the stream that node:http2 should use: `socket` itself or a relay. Does not
- * call it if the socket closes first. Returns a function that ends the wait and calls `ready` at
+ * call it if the socket closes first. Returns a function that ends the wait and calls `onReady` at
  * once.
  */
 export function repairAuthority(
   socket: Socket,
-  callsMax: number,
-  ready: (stream: Duplex) => void,
+  maxConcurrentStreams: number,
+  onReady: (stream: Duplex) => void,
   ackWaitMs: number = ACK_WAIT_MS,
 ): () => void {
   const filter = new AuthorityFilter();
   const buffered = new ByteQueue();
-  let deadline: { cancel(): void } | null = null;
+  let ackTimer: { cancel(): void } | null = null;
   let hasSentSettings = false;
-  let isDone = false;
+  let isHandedOver = false;
 
   const handOver = (): void => {
-    if (isDone || socket.destroyed) return;
-    isDone = true;
-    deadline?.cancel();
+    if (isHandedOver || socket.destroyed) return;
+    isHandedOver = true;
+    ackTimer?.cancel();
     socket.off("data", onData).pause();
     const initialBytes = buffered.buffer.subarray(buffered.start, buffered.end);
     buffered.skip(buffered.length);
     if (filter.repairMode !== "once" || filter.dropsNextSettingsAck) {
-      return ready(relay(socket, filter, initialBytes));
+      return onReady(createRelay(socket, filter, initialBytes));
     }
     socket.unshift(Buffer.concat([initialBytes, filter.unforwardedBytes()]));
-    ready(socket);
+    onReady(socket);
   };
 
   const onData = (chunk: Buffer): void => {
@@ -58,30 +58,31 @@ export function repairAuthority(
     if (filter.repairMode === "always" || buffered.length > BUFFERED_MAX_BYTES) {
       handOver();
     } else if (filter.repairMode === "once") {
-      if (filter.dropsNextSettingsAck) deadline ??= systemStack.after(ackWaitMs, handOver);
+      if (filter.dropsNextSettingsAck) ackTimer ??= systemStack.after(ackWaitMs, handOver);
       else handOver();
     } else if (filter.hasSettings && !hasSentSettings) {
       // A Go client sends no request until it has the server's settings, so send them here. The
       // client's acknowledgement must not reach node:http2, which did not send these settings.
       hasSentSettings = true;
       filter.dropsNextSettingsAck = true;
-      socket.write(settingsFrame(callsMax));
+      socket.write(settingsFrame(maxConcurrentStreams));
     }
   };
 
-  socket.once("close", () => deadline?.cancel());
+  socket.once("close", () => ackTimer?.cancel());
   onData((socket.read() as Buffer | null) ?? Buffer.alloc(0));
-  if (!isDone) socket.on("data", onData).resume();
+  if (!isHandedOver) socket.on("data", onData).resume();
   return handOver;
 }
 
 /**
- * A SETTINGS frame that allows `callsMax` concurrent streams. It does not enlarge the flow-control
- * window: node:http2 never sees this frame, so the client would send more than node:http2 allows.
+ * A SETTINGS frame that allows `maxConcurrentStreams` concurrent streams. It does not enlarge the
+ * flow-control window: node:http2 never sees this frame, so the client would send more than
+ * node:http2 allows.
  */
-function settingsFrame(callsMax: number): Buffer {
+function settingsFrame(maxConcurrentStreams: number): Buffer {
   const frame = Buffer.of(0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0);
-  frame.writeUInt32BE(callsMax, frame.length - 4);
+  frame.writeUInt32BE(maxConcurrentStreams, frame.length - 4);
   return frame;
 }
 
@@ -89,7 +90,7 @@ function settingsFrame(callsMax: number): Buffer {
  * A stream that passes the input of `socket` through `filter`, with backpressure in both
  * directions.
  */
-function relay(socket: Socket, filter: AuthorityFilter, initialBytes: Buffer): Duplex {
+function createRelay(socket: Socket, filter: AuthorityFilter, initialBytes: Buffer): Duplex {
   const stream = new Duplex({
     readableHighWaterMark: 1,
     read: () => void socket.resume(),

@@ -1,4 +1,4 @@
-import type { Account, Shortfall } from "../../../budget/account.ts";
+import type { Account, MemoryRefusal } from "../../../budget/account.ts";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Owner } from "../../../budget/shares.ts";
 import type { Caller } from "../../../service/request-context.ts";
@@ -10,7 +10,7 @@ export interface ConnectionAccountsOptions {
   /** The client's host, which is charged while the connection is unauthenticated. */
   readonly host: Owner;
   /** The memory of the connection itself. */
-  readonly bytes: number;
+  readonly connectionBytes: number;
   readonly ownerOf: (caller: Caller) => Owner;
   readonly onEvicted: () => void;
 }
@@ -24,7 +24,7 @@ export class ConnectionAccounts {
   readonly connectionAccount: Account;
   readonly #options: ConnectionAccountsOptions;
   readonly #byCaller = new Map<Caller, Account>();
-  readonly #memory = new MemoryCharge();
+  readonly #connectionCharge = new MemoryCharge();
 
   constructor(options: ConnectionAccountsOptions) {
     this.#options = options;
@@ -52,7 +52,7 @@ export class ConnectionAccounts {
   updateOwners(): Owner | null {
     let firstUser: Owner | null = null;
     for (const [caller, account] of this.#byCaller) {
-      account.assign(this.#options.ownerOf(caller));
+      account.changeOwner(this.#options.ownerOf(caller));
       if (account.owner.kind !== "stranger") firstUser ??= account.owner;
     }
     return firstUser;
@@ -64,34 +64,40 @@ export class ConnectionAccounts {
    */
   chargeToHost(): boolean {
     const { connectionAccount } = this;
-    const { host, bytes } = this.#options;
-    if (connectionAccount.owner.kind !== "stranger") this.#memory.release();
-    connectionAccount.assign(host);
-    if (connectionAccount.hasRoom("connections", bytes)) {
-      this.#memory.set(connectionAccount, "connections", bytes);
+    const { host, connectionBytes } = this.#options;
+    if (connectionAccount.owner.kind !== "stranger") this.#connectionCharge.release();
+    connectionAccount.changeOwner(host);
+    if (connectionAccount.hasRoom("connections", connectionBytes)) {
+      this.#connectionCharge.set(connectionAccount, "connections", connectionBytes);
     }
-    return this.#memory.bytes > 0;
+    return this.#connectionCharge.bytes > 0;
   }
 
   /**
    * Charges the connection's own memory to `owner`, and returns null. If the budget refuses, it
    * charges nobody and returns the reason.
    */
-  chargeTo(owner: Owner): Shortfall | null {
+  chargeTo(owner: Owner): MemoryRefusal | null {
     const { connectionAccount } = this;
     const isSameOwner =
       connectionAccount.owner.kind === owner.kind && connectionAccount.owner.name === owner.name;
-    if (isSameOwner && this.#memory.bytes > 0) return null;
-    this.#memory.release();
-    connectionAccount.assign(owner);
-    const { bytes } = this.#options;
+    if (isSameOwner && this.#connectionCharge.bytes > 0) return null;
+    this.#connectionCharge.release();
+    connectionAccount.changeOwner(owner);
+    const { connectionBytes } = this.#options;
     const { connections, watches, waiters } = connectionAccount.user.usage;
     // A user's requests in progress may have filled the budget. They finish soon, so they must not
     // keep the user from connecting. The connection may therefore use the budget's emergency
     // reserve, as long as the user's long-lived memory stays within the per-user limit,
     // `largestBytes`.
-    const isWithinShare = connections + watches + waiters + bytes <= connectionAccount.largestBytes;
-    return this.#memory.trySet(connectionAccount, "connections", bytes, isWithinShare);
+    const mayUseReserve =
+      connections + watches + waiters + connectionBytes <= connectionAccount.largestBytes;
+    return this.#connectionCharge.trySet(
+      connectionAccount,
+      "connections",
+      connectionBytes,
+      mayUseReserve,
+    );
   }
 
   close(): void {

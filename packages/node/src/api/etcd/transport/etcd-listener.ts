@@ -15,7 +15,7 @@ import { CONNECTION_BYTES } from "./calls/call-costs.ts";
 import { addressOf, ClientSocket } from "./client-socket.ts";
 
 /** The first bytes of an HTTP/2 connection. No HTTP/1.1 method name starts with them. */
-const HTTP2_START = "PRI";
+const HTTP2_PREFACE_START = "PRI";
 
 /**
  * TCP keep-alive probes start after this long, so that the watches of a vanished client are
@@ -30,7 +30,7 @@ const SPARE_SOCKETS = 32;
  * The reply to a native Quorate client that connects to this port by mistake. It uses an error code
  * that released clients know, so they print its text.
  */
-const WRONG_PORT: HelloRefused = {
+const WRONG_PORT_REFUSAL: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
   message: "this is the node's port for etcd's clients",
@@ -74,15 +74,15 @@ export class EtcdListener implements Listener {
     // New sockets are not charged to the memory budget yet, so limit their number instead. Allow as
     // many as would fit in `budget.strangers`, the memory pool for unauthenticated clients. One
     // host may use 5/8 of that pool, so with TLS one host may also open 5/8 of these sockets.
-    const bytes = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
-    const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytes));
+    const bytesPerConnection = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
+    const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytesPerConnection));
     this.#unauthenticated = new UnauthenticatedSockets({
       limits: { totalMax, perAddressMax: hasCertificate ? (5 / 8) * totalMax : Infinity },
       helloTimeoutMs: options.greetingTimeoutMs,
       stack: systemStack,
       isMemberHost: () => false,
       isOutOfSockets: () => this.#sockets.size > connectionsMax + SPARE_SOCKETS,
-      onRejected: (error) => this.#reject(error),
+      onRejected: (error) => this.#reportRejection(error),
     });
   }
 
@@ -118,7 +118,7 @@ export class EtcdListener implements Listener {
 
   #createServer(): StreamServer {
     const { security, protocols } = this.#options;
-    const { setup } = security();
+    const { listenerSecurity } = security();
     const chooseProtocol = (offered: readonly string[]): string | undefined =>
       protocols().find((name) => offered.includes(name));
     return systemStack.createServer(
@@ -127,31 +127,34 @@ export class EtcdListener implements Listener {
         // new ones.
         socketsMax: Infinity,
         tls: undefined,
-        security: setup === undefined ? undefined : { ...setup, chooseProtocol, allowsTls12: true },
+        security:
+          listenerSecurity === undefined
+            ? undefined
+            : { ...listenerSecurity, chooseProtocol, allowsTls12: true },
       },
       {
-        onSocket: (socket) => this.#track(socket),
+        onSocket: (socket) => this.#trackNewSocket(socket),
         onTlsOffered: (socket, start) => this.#unauthenticated.queueTls(socket, start),
         onStream: (stream, socket = stream) => this.#admit(stream, socket),
         onHandshakeFailed: (error, socket) =>
-          this.#reject(connectionErrorFrom(error, addressOf(socket))),
-        onAcceptFailed: (error) => this.#reject(connectionErrorFrom(error, "accept")),
+          this.#reportRejection(connectionErrorFrom(error, addressOf(socket))),
+        onAcceptFailed: (error) => this.#reportRejection(connectionErrorFrom(error, "accept")),
       },
     );
   }
 
-  #track(socket: ByteStream): void {
+  #trackNewSocket(socket: ByteStream): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
     this.#unauthenticated.add(socket);
   }
 
-  #register(client: ClientSocket): void {
+  #countTowardsConnectionLimit(client: ClientSocket): void {
     const portClient = {
       owner: () => client.owner(),
       disconnect: () => {
         const message = "the port is full, and this user holds the most connections";
-        this.#reject(new ConnectionError("overflow", client.remoteAddress, { message }));
+        this.#reportRejection(new ConnectionError("overflow", client.remoteAddress, { message }));
         client.close();
       },
     };
@@ -171,7 +174,7 @@ export class EtcdListener implements Listener {
       const refusal = security.admitClient(client, stream.remoteCertificate);
       this.#options.onClient(client, isHttp2, refusal);
       this.#unauthenticated.established(socket, () => client.isAdmitted, client.isLoggingIn);
-      if (!stream.destroyed) this.#register(client);
+      if (!stream.destroyed) this.#countTowardsConnectionLimit(client);
     });
   }
 
@@ -181,13 +184,13 @@ export class EtcdListener implements Listener {
     let firstBytes = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
       firstBytes = Buffer.concat([firstBytes, chunk]);
-      if (firstBytes.length < HTTP2_START.length) return;
+      if (firstBytes.length < HTTP2_PREFACE_START.length) return;
       deadline.cancel();
       stream.off("data", onData).pause();
       stream.unshift(firstBytes);
       // The hello of Quorate's native protocol begins with its length, whose first byte is 0.
       if (firstBytes[0] === 0) {
-        stream.resume().end(encodeFrame(WRONG_PORT), () => stream.destroy());
+        stream.resume().end(encodeFrame(WRONG_PORT_REFUSAL), () => stream.destroy());
         return;
       }
       // Close anything that is not HTTP, such as a TLS handshake sent to a port that has no
@@ -200,12 +203,15 @@ export class EtcdListener implements Listener {
       // buffer, Node.js stops reading from the socket once this `data` handler returns. A `read()`
       // that the server called before then would stay pending, and nothing would start reading
       // again.
-      process.nextTick(done, firstBytes.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
+      process.nextTick(
+        done,
+        firstBytes.toString("latin1", 0, HTTP2_PREFACE_START.length) === HTTP2_PREFACE_START,
+      );
     };
     stream.on("data", onData).once("close", () => deadline.cancel());
   }
 
-  #reject(error: ConnectionError): void {
-    this.#options.security().reject(error);
+  #reportRejection(error: ConnectionError): void {
+    this.#options.security().recordRejection(error);
   }
 }

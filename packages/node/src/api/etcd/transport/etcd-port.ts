@@ -20,17 +20,17 @@ import { CallRouter } from "./calls/call-router.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { EtcdListener } from "./etcd-listener.ts";
 import { type Exchange, reply } from "./exchange.ts";
-import { refuseJson } from "./calls/gateway-wire.ts";
+import { replyWithJsonError } from "./calls/gateway-wire.ts";
 import { refuseGrpc } from "./calls/grpc-wire.ts";
 import { type HttpHandlers, HttpServers } from "./http-servers.ts";
-import { OVERHEAD, TIME_SLICE_MS } from "./limits.ts";
+import { OVERHEAD_LIMITS, TIME_SLICE_MS } from "./limits.ts";
 import { LoginDeadlines } from "./login-deadlines.ts";
 import { OpenCalls, STOPPED } from "./calls/open-calls.ts";
-import { OverheadPoll } from "./overhead.ts";
+import { OverheadPoller } from "./overhead-meter.ts";
 import { StatusPages } from "./status-pages.ts";
 import { JobScheduler } from "./job-scheduler.ts";
 
-const GATEWAY_PATH = /^\/v3(?:beta)?\/(?<path>.*)$/u;
+const JSON_GATEWAY_PATH = /^\/v3(?:beta)?\/(?<path>.*)$/u;
 
 /** How long a stopping node waits for calls in progress. */
 const DRAIN_MS = 2000;
@@ -69,13 +69,13 @@ export class EtcdPort {
   readonly listener: EtcdListener;
   readonly #options: EtcdPortOptions;
   readonly #servers: HttpServers;
-  readonly #pages: StatusPages;
+  readonly #statusPages: StatusPages;
   /**
    * The limits and schedulers that all connections share. Authenticated clients count against the
-   * `users` limits, and unauthenticated clients against the `strangers` limits. An `OverheadPoll`
+   * `users` limits, and unauthenticated clients against the `strangers` limits. An `OverheadPoller`
    * limits protocol overhead, meaning received bytes that are not request bodies.
    */
-  readonly #budgets: SharedConnectionResources;
+  readonly #sharedResources: SharedConnectionResources;
   readonly #connections = new Set<ApiConnection>();
   #security: PortSecurity;
   #serving: ServingState | null = null;
@@ -83,9 +83,9 @@ export class EtcdPort {
   constructor(options: EtcdPortOptions) {
     this.#options = options;
     this.#security = options.security;
-    this.#pages = new StatusPages(options.clock, () => this.phase);
+    this.#statusPages = new StatusPages(options.clock, () => this.phase);
     const { budget, clock } = options;
-    this.#budgets = {
+    this.#sharedResources = {
       budget,
       clock,
       scheduler: new ReplyScheduler(clock),
@@ -95,8 +95,8 @@ export class EtcdPort {
       },
       loginDeadlines: new LoginDeadlines(clock),
       overheadPolls: {
-        users: new OverheadPoll(clock, OVERHEAD.users),
-        strangers: new OverheadPoll(clock, OVERHEAD.strangers),
+        users: new OverheadPoller(clock, OVERHEAD_LIMITS.users),
+        strangers: new OverheadPoller(clock, OVERHEAD_LIMITS.strangers),
       },
     };
     const handlers: HttpHandlers = {
@@ -108,7 +108,7 @@ export class EtcdPort {
           connection.drain();
         }
       },
-      onExchange: (exchange, connection) => this.#serveHttp(exchange, connection),
+      onHttpRequest: (exchange, connection) => this.#serveHttp(exchange, connection),
     };
     this.#servers = new HttpServers(handlers, budget.totalBytes, clock);
     this.listener = new EtcdListener({
@@ -161,18 +161,18 @@ export class EtcdPort {
   async close(): Promise<void> {
     this.failAllCalls();
     await this.drain();
-    const limit = this.#options.clock.after(FLUSH_MS, () => this.listener.disconnectAll());
+    const flushTimer = this.#options.clock.after(FLUSH_MS, () => this.listener.disconnectAll());
     await this.listener.stopListening();
-    limit.cancel();
+    flushTimer.cancel();
   }
 
-  #accept(socket: ClientSocket, isHttp2: boolean, refused: HelloRefused | null): void {
+  #accept(socket: ClientSocket, isHttp2: boolean, helloRefusal: HelloRefused | null): void {
     // Refuse HTTP/2 until the node serves: a gRPC client sends writes to any connected endpoint,
     // and would not retry them when they fail.
     if (isHttp2 && this.#serving === null) return socket.close();
-    const refusal = refused === null ? null : statusOfRefusal(refused);
+    const refusal = helloRefusal === null ? null : refusalToEtcdError(helloRefusal);
     const callers = this.#serving?.callers;
-    const connection = new ApiConnection(socket, refusal, this.#budgets, (caller) => {
+    const connection = new ApiConnection(socket, refusal, this.#sharedResources, (caller) => {
       assert(callers !== undefined, "a node that does not serve has identified a caller");
       return callers.budgetOwnerOf(caller);
     });
@@ -193,24 +193,24 @@ export class EtcdPort {
     }
     const url = URL.parse(exchange.target, "http://localhost");
     if (url === null) return reply(exchange, 400, "the path is malformed\n");
-    const path = GATEWAY_PATH.exec(url.pathname)?.groups?.["path"];
+    const path = JSON_GATEWAY_PATH.exec(url.pathname)?.groups?.["path"];
     if (connection.refusal !== null) {
       connection.drain();
-      refuseJson(exchange, connection.refusal);
+      replyWithJsonError(exchange, connection.refusal);
     } else if (path === undefined) {
-      this.#pages
+      this.#statusPages
         .serve(exchange, url)
-        .catch((error: unknown) => refuseJson(exchange, toEtcdError(error, this.#options)));
+        .catch((error: unknown) => replyWithJsonError(exchange, toEtcdError(error, this.#options)));
     } else if (this.#serving === null) {
       const text = `quorate: the node is ${this.phase.kind}; /readyz says why`;
-      refuseJson(exchange, new EtcdError(Code.unavailable, text));
+      replyWithJsonError(exchange, new EtcdError(Code.unavailable, text));
     } else {
       this.#serving.router.serveJson(exchange, path, connection);
     }
   }
 }
 
-function statusOfRefusal(refusal: HelloRefused): EtcdError {
+function refusalToEtcdError(refusal: HelloRefused): EtcdError {
   const remedy =
     refusal === TLS_REQUIRED ? "use an https:// endpoint, and the cluster's CA" : refusal.remedy;
   return new EtcdError(Code.unauthenticated, `quorate: ${refusal.message}; ${remedy}`);

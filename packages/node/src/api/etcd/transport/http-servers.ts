@@ -6,10 +6,15 @@ import type { MethodName } from "@quorate/wire/etcd";
 import type { Clock } from "../../../ports/clock.ts";
 import type { ApiConnection } from "./api-connection.ts";
 import { repairAuthority } from "./authority-repair.ts";
-import { CALL_BYTES, RESPONSE_BYTES } from "./calls/call-costs.ts";
+import { CALL_BYTES, RESPONSE_OVERHEAD_BYTES } from "./calls/call-costs.ts";
 import type { Exchange } from "./exchange.ts";
 import { isStreamClosed } from "./calls/grpc-wire.ts";
-import { CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX, WINDOWS } from "./limits.ts";
+import {
+  CALLS_MAX,
+  HEADERS_MAX_BYTES,
+  PIPELINED_REQUESTS_MAX,
+  FLOW_CONTROL_WINDOWS,
+} from "./limits.ts";
 import { headerMemoryBytes } from "./encoding/metadata.ts";
 import { SessionLimits } from "./session-limits.ts";
 
@@ -18,13 +23,13 @@ import { SessionLimits } from "./session-limits.ts";
  * socket read. `repairAuthority` relays a connection to correct the invalid `:authority` header
  * that some of etcd's Go clients send.
  */
-const RELAY_BYTES = 64 * 1024;
+const AUTHORITY_RELAY_BYTES = 64 * 1024;
 
 /**
  * A raw GOAWAY frame, for a connection not yet handed to node:http2. It reports no error, and that
  * no call was started.
  */
-const GOAWAY = Buffer.from("0000080700000000000000000000000000", "hex");
+const GOAWAY_FRAME = Buffer.from("0000080700000000000000000000000000", "hex");
 
 /*
  * The options for an HTTP/2 session. Its internal buffers need no limit here, because Node.js
@@ -42,18 +47,19 @@ function http2Options(budgetBytes: number): ServerOptions {
     // new streams of a well-behaved client. By default, 100 such rejections end the session, so
     // allow more.
     maxSessionRejectedStreams: streamsMax,
-    // By default, a client that cancels 1,000 calls at once loses its connection, with all its watches.
+    // By default, a client that cancels 1,000 calls at once loses its connection, with all its
+    // watches.
     streamResetBurst: 16 * CALLS_MAX + streamsMax,
     streamResetRate: 4 * CALLS_MAX + Math.ceil(streamsMax / 16),
   };
 }
 
 /** The methods of the HTTP/JSON gateway that can block indefinitely, until another client acts. */
-const WAITING_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "Lock", "Campaign", "Observe"]);
+const BLOCKING_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "Lock", "Campaign", "Observe"]);
 
 export interface HttpHandlers {
   onGrpc(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, from: ApiConnection): void;
-  onExchange(exchange: Exchange, from: ApiConnection): void;
+  onHttpRequest(exchange: Exchange, from: ApiConnection): void;
 }
 
 const ignore = (): void => undefined;
@@ -75,20 +81,20 @@ export class HttpServers {
 
   serveHttp1(connection: ApiConnection): void {
     const { stream } = connection.socket;
-    const client: Http1Client = { connection, pendingCount: 0, isDraining: false };
+    const client: Http1Client = { connection, pendingRequestCount: 0, isDraining: false };
     connection.drain = () => {
       client.isDraining = true;
-      if (client.pendingCount === 0) stream.destroySoon();
+      if (client.pendingRequestCount === 0) stream.destroySoon();
     };
     connection.requestReconnect = () => void (client.isDraining = true);
     // A client may half-close after its request and still read the reply. But a client that has
     // exited looks the same, and must not keep its watch or its place in a lock's queue. So allow
-    // half-closing, unless a call to one of the `WAITING_METHODS` is open.
+    // half-closing, unless a call to one of the `BLOCKING_METHODS` is open.
     stream.allowHalfOpen = true;
     stream.once("end", () => {
       connection.isHalfClosed = true;
       for (const { name } of connection.calls) {
-        if (WAITING_METHODS.has(name)) connection.disconnect();
+        if (BLOCKING_METHODS.has(name)) connection.disconnect();
       }
     });
     this.#clients.set(stream, client);
@@ -100,12 +106,12 @@ export class HttpServers {
     let isDraining = false;
     connection.drain = () => {
       isDraining = true;
-      stopWaiting();
+      openSessionNow();
     };
     const { stream } = connection.socket;
-    connection.sendGoaway = () => void stream.write(GOAWAY);
-    const stopWaiting = repairAuthority(stream, connection.callsMax, (transport) => {
-      if (transport !== stream) connection.account.charge("connections", RELAY_BYTES);
+    connection.sendGoaway = () => void stream.write(GOAWAY_FRAME);
+    const openSessionNow = repairAuthority(stream, connection.callsMax, (transport) => {
+      if (transport !== stream) connection.account.charge("connections", AUTHORITY_RELAY_BYTES);
       this.#openSession(connection, transport);
       // Delay the drain: the session reads an already received request only in the next tick, and
       // draining now would refuse it.
@@ -125,7 +131,7 @@ export class HttpServers {
     session.on("error", ignore).on("close", () => connection.socket.stream.destroySoon());
     session.once(
       "connect",
-      () => session.destroyed || session.setLocalWindowSize(WINDOWS.wideBytes),
+      () => session.destroyed || session.setLocalWindowSize(FLOW_CONTROL_WINDOWS.wideBytes),
     );
     const limits = new SessionLimits(session, callsMax, this.#clock);
     connection.limits = limits;
@@ -140,14 +146,14 @@ export class HttpServers {
         connection.disconnect();
       }
       if (connection.isClosed) return session.destroy();
-      const callCount = connection.calls.size;
+      const callCountBefore = connection.calls.size;
       if (headers["content-type"]?.startsWith("application/grpc") === true) {
         this.#handlers.onGrpc(stream, headers, connection);
       } else {
-        this.#handlers.onExchange(http2Exchange(stream, headers), connection);
+        this.#handlers.onHttpRequest(http2Exchange(stream, headers), connection);
       }
-      if (connection.calls.size === callCount) {
-        chargeNonCall({ headers, input: stream, output: stream }, connection);
+      if (connection.calls.size === callCountBefore) {
+        chargeRequestWithoutCall({ headers, input: stream, output: stream }, connection);
       }
     });
     connection.drain = () => session.close();
@@ -168,8 +174,8 @@ export class HttpServers {
       const client = this.#clients.get(request.socket);
       if (client === undefined || client.connection.isClosed) return;
       const { connection } = client;
-      client.pendingCount += 1;
-      if (client.pendingCount > PIPELINED_MAX) return connection.disconnect();
+      client.pendingRequestCount += 1;
+      if (client.pendingRequestCount > PIPELINED_REQUESTS_MAX) return connection.disconnect();
       connection.noteCall();
       const noteArrival = (): void => void (connection.lastRequestAtMs = this.#clock.nowMs());
       noteArrival();
@@ -178,7 +184,7 @@ export class HttpServers {
       // letting us count its bytes.
       request.on("error", ignore).read(0);
       response.on("error", ignore).on("close", () => {
-        client.pendingCount -= 1;
+        client.pendingRequestCount -= 1;
         if (client.isDraining) connection.drain();
       });
       const { method = "", url: target = "", headers } = request;
@@ -189,16 +195,16 @@ export class HttpServers {
         );
       };
       const exchange = { method, target, headers, input: request, output: response, respond };
-      const callCount = connection.calls.size;
-      this.#handlers.onExchange(exchange, connection);
-      if (connection.calls.size === callCount) chargeNonCall(exchange, connection);
+      const callCountBefore = connection.calls.size;
+      this.#handlers.onHttpRequest(exchange, connection);
+      if (connection.calls.size === callCountBefore) chargeRequestWithoutCall(exchange, connection);
     });
   }
 }
 
 interface Http1Client {
   readonly connection: ApiConnection;
-  pendingCount: number;
+  pendingRequestCount: number;
   isDraining: boolean;
 }
 
@@ -206,12 +212,12 @@ interface Http1Client {
  * Charges the memory budget for a request that started no API call: it asked for a status page, or
  * was refused. Its body is discarded.
  */
-function chargeNonCall(
+function chargeRequestWithoutCall(
   { headers, input, output }: Pick<Exchange, "headers" | "input" | "output">,
   connection: ApiConnection,
 ): void {
   const { account } = connection;
-  const bytes = CALL_BYTES + RESPONSE_BYTES + headerMemoryBytes(headers);
+  const bytes = CALL_BYTES + RESPONSE_OVERHEAD_BYTES + headerMemoryBytes(headers);
   account.charge("requests", bytes);
   output.once("close", () => account.release("requests", bytes));
   input.on("data", (chunk: Buffer) => connection.noteBodyChunk(chunk.length));

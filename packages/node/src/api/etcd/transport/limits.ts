@@ -22,7 +22,10 @@ export const ANONYMOUS_MESSAGE_MAX_BYTES: number = LIMITS.anonymousMessageBytes.
 export const FIELDS_MAX: number = LIMITS.grpcFields.value;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
-/** Open calls per connection, apart from streams and waits for locks. An HTTP/2 client queues further ones. */
+/**
+ * Open calls per connection, apart from streams and waits for locks. An HTTP/2 client queues
+ * further ones.
+ */
 export const CALLS_MAX: number = LIMITS.openCalls.value;
 /**
  * Open calls per connection before the client has logged in, if the cluster has authentication
@@ -30,7 +33,7 @@ export const CALLS_MAX: number = LIMITS.openCalls.value;
  */
 export const ANONYMOUS_CALLS_MAX: number = LIMITS.anonymousCalls.value;
 /** HTTP/1.1 requests that a client may send ahead of their replies. */
-export const PIPELINED_MAX = 32;
+export const PIPELINED_REQUESTS_MAX = 32;
 
 /**
  * A request up to this size is exempt from {@link LARGE_REQUESTS_MAX_BYTES}, so it never waits for
@@ -44,7 +47,7 @@ export const SMALL_REQUEST_BYTES: number = 4 * 1024;
 export const LARGE_REQUESTS_MAX_BYTES: number = 4 * 1024 * 1024;
 
 /** HTTP/2's flow control of requests. */
-export const WINDOWS = {
+export const FLOW_CONTROL_WINDOWS = {
   /** Each stream's normal window, which is the protocol's default. A paused call buffers this much. */
   narrowBytes: 65_535,
   /**
@@ -79,9 +82,9 @@ export const TIME_SLICE_MS = { users: 10, strangers: 2 } as const;
  * Limits on how many request body frames may arrive in one event loop iteration. A connection that
  * exceeds its limit is closed.
  */
-export const FRAMES = {
+export const FRAME_LIMITS = {
   /** Opening a call counts as this many frames. */
-  call: 4,
+  framesPerOpenedCall: 4,
   /**
    * An authenticated connection's limit is this number times its maximum number of streams. That is
    * enough to open all of them at once.
@@ -91,7 +94,7 @@ export const FRAMES = {
    * The limit for all unauthenticated connections together. Once it is exceeded, each may send only
    * `perConnectionWhenOverloaded`.
    */
-  strangersMax: (12 * ANONYMOUS_CALLS_MAX) as number,
+  unauthenticatedTotalMax: (12 * ANONYMOUS_CALLS_MAX) as number,
   perConnectionWhenOverloaded: 24,
 } as const;
 
@@ -100,7 +103,7 @@ export const FRAMES = {
  * pings. A connection earns credit for the overhead that normal use needs, with each call and as
  * time passes.
  */
-export const OVERHEAD = {
+export const OVERHEAD_LIMITS = {
   /**
    * For authenticated clients, checked every `pollMs`:
    * - `maxBytes`: how far one connection's overhead may exceed its credit.
@@ -116,11 +119,11 @@ export const OVERHEAD = {
    * The credit that each call earns. It covers the call's headers, and one flow-control window of
    * body data, which may still be in flight if the call is refused.
    */
-  callBytes: (HEADERS_MAX_BYTES + 64 * 1024) as number,
+  creditBytesPerCall: (HEADERS_MAX_BYTES + 64 * 1024) as number,
   /** The framing bytes allowed for each chunk of a request body. */
-  partBytes: 64,
+  creditBytesPerBodyChunk: 64,
   /** The credit earned per millisecond, which covers the pings of an idle client. */
-  bytesPerMs: 4,
+  creditBytesPerMs: 4,
   /**
    * The most credit that a connection can save up. It is enough for an unauthenticated client that
    * opens as many calls as it may, and has them all refused while their bodies are in flight.

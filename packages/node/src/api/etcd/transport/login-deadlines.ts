@@ -5,9 +5,9 @@ import type { Clock, Timer } from "../../../ports/clock.ts";
  * This long before its login deadline, a client is told to use a new connection. It can then switch
  * without a failed call.
  */
-const NOTICE_MS = 5000;
+const RECONNECT_NOTICE_MS = 5000;
 /** For this long after it opens, a connection is not evicted in favor of a newer one. */
-const GRACE_MS = 1000;
+const EVICTION_GRACE_MS = 1000;
 /**
  * The extended deadline for a login that is waiting for a busy node, since that delay is not the
  * client's fault.
@@ -45,7 +45,7 @@ export interface UnauthenticatedConnection {
 export class LoginDeadlines {
   readonly #clock: Clock;
   /** Ordered by age. */
-  readonly #waiting = new Map<
+  readonly #awaitingLogin = new Map<
     UnauthenticatedConnection,
     { readonly sinceMs: number; timer: Timer }
   >();
@@ -55,29 +55,29 @@ export class LoginDeadlines {
   }
 
   add(connection: UnauthenticatedConnection): void {
-    if (this.#waiting.has(connection)) return;
+    if (this.#awaitingLogin.has(connection)) return;
     const clock = this.#clock;
     const expire = (): void => {
-      const isExempt =
+      const shouldExtendDeadline =
         connection.activity === "served" &&
         clock.nowMs() < entry.sinceMs + LOGIN_IN_PROGRESS_MAX_MS;
-      if (isExempt) entry.timer = clock.after(NOTICE_MS, expire);
+      if (shouldExtendDeadline) entry.timer = clock.after(RECONNECT_NOTICE_MS, expire);
       else connection.disconnect();
     };
-    const notify = (): void => {
-      entry.timer = clock.after(NOTICE_MS, expire);
+    const sendReconnectNotice = (): void => {
+      entry.timer = clock.after(RECONNECT_NOTICE_MS, expire);
       connection.requestReconnect();
     };
     const entry = {
       sinceMs: clock.nowMs(),
-      timer: clock.after(LIMITS.loginMs.value - NOTICE_MS, notify),
+      timer: clock.after(LIMITS.loginMs.value - RECONNECT_NOTICE_MS, sendReconnectNotice),
     };
-    this.#waiting.set(connection, entry);
+    this.#awaitingLogin.set(connection, entry);
   }
 
   remove(connection: UnauthenticatedConnection): void {
-    this.#waiting.get(connection)?.timer.cancel();
-    this.#waiting.delete(connection);
+    this.#awaitingLogin.get(connection)?.timer.cancel();
+    this.#awaitingLogin.delete(connection);
   }
 
   /**
@@ -96,8 +96,8 @@ export class LoginDeadlines {
    * candidates are too new, or are being served.
    */
   #evictIdlest(hostName: string): boolean {
-    const graceCutoffMs = this.#clock.nowMs() - GRACE_MS;
-    const admitted = [...this.#waiting].filter(([connection]) => connection.isAdmitted);
+    const graceCutoffMs = this.#clock.nowMs() - EVICTION_GRACE_MS;
+    const admitted = [...this.#awaitingLogin].filter(([connection]) => connection.isAdmitted);
     const sameHost = admitted.filter(([connection]) => connection.hostName === hostName);
     const evictable = (sameHost.length > 0 ? sameHost : admitted).flatMap(
       ([connection, { sinceMs }]) => (sinceMs <= graceCutoffMs ? [connection] : []),

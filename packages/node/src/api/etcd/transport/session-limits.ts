@@ -7,13 +7,13 @@ import type { Http2Session } from "node:http2";
 import type { Account } from "../../../budget/account.ts";
 import type { User } from "../../../budget/pool.ts";
 import type { Clock, Timer } from "../../../ports/clock.ts";
-import { WINDOWS } from "./limits.ts";
+import { FLOW_CONTROL_WINDOWS } from "./limits.ts";
 
 /**
  * Routine updates wait while this many SETTINGS frames are unacknowledged. That leaves a margin,
  * because Node.js ends a session with more than 10.
  */
-const UNACKNOWLEDGED_MAX = 4;
+const UNACKNOWLEDGED_SETTINGS_MAX = 4;
 /**
  * A connection may have `callsMax` ordinary calls open. Streaming calls and waits for a lock are
  * open-ended: they can occupy an HTTP/2 stream indefinitely, so they get extra streams. The extra
@@ -25,19 +25,19 @@ const UPDATE_THRESHOLD_FRACTION = 1 / 8;
  * The delay before the stream limit is lowered, because a client that has cancelled its streams may
  * be about to reopen them.
  */
-const LOWER_AFTER_MS = 10_000;
+const LOWER_STREAM_LIMIT_AFTER_MS = 10_000;
 
 /**
  * For each user, how many connections have wide windows. Flow-control windows are normally narrow,
  * to save memory, and are widened temporarily to speed up large requests.
  */
-const wideCounts = new WeakMap<User, number>();
+const wideConnectionCountByUser = new WeakMap<User, number>();
 
 interface WideWindows {
   /** Returns the memory that was borrowed from the budget for the wide windows. */
   readonly releaseMemory: () => void;
   readonly user: User;
-  timer: Timer;
+  narrowingTimer: Timer;
 }
 
 export class SessionLimits {
@@ -48,7 +48,7 @@ export class SessionLimits {
   #extraStreams = 0;
   /** The number of open-ended calls at the last update of the stream limit. */
   #openEndedCallCount = 0;
-  #lowerTimer: Timer | null = null;
+  #lowerStreamLimitTimer: Timer | null = null;
   #wideWindows: WideWindows | null = null;
   #hasUnsentSettings = false;
   #unacknowledgedSettings = 0;
@@ -74,30 +74,33 @@ export class SessionLimits {
   raiseCallsMax(callsMax: number): void {
     if (callsMax <= this.#callsMax) return;
     this.#callsMax = callsMax;
-    this.#update();
+    this.#sendOrDeferSettings();
   }
 
   /**
    * Adjusts the stream limit to make room for `count` open-ended calls. Otherwise those calls could
    * occupy all streams, and the client would queue its other calls forever. The stream limit is
-   * never raised above `ceiling`. The number of open-ended calls is limited separately, by the
-   * memory budget.
+   * never raised above `streamLimitCeiling`. The number of open-ended calls is limited separately,
+   * by the memory budget.
    */
-  setOpenEndedCallCount(count: number, ceiling: number): void {
-    const step = UPDATE_THRESHOLD_FRACTION * this.#callsMax;
-    if (Math.abs(count - this.#openEndedCallCount) < step) return;
+  setOpenEndedCallCount(count: number, streamLimitCeiling: number): void {
+    const updateThreshold = UPDATE_THRESHOLD_FRACTION * this.#callsMax;
+    if (Math.abs(count - this.#openEndedCallCount) < updateThreshold) return;
     this.#openEndedCallCount = count;
-    this.#lowerTimer?.cancel();
+    this.#lowerStreamLimitTimer?.cancel();
     // A client may cancel all its open-ended calls and reopen them at once. Node.js still counts
     // the cancelled streams until the next event loop iteration, so leave room for both sets.
-    const wanted = count + Math.max(0, count - this.#callsMax / 2);
-    const extraStreams = Math.max(0, Math.min(wanted, ceiling - this.#callsMax));
+    const wantedExtraStreams = count + Math.max(0, count - this.#callsMax / 2);
+    const extraStreams = Math.max(
+      0,
+      Math.min(wantedExtraStreams, streamLimitCeiling - this.#callsMax),
+    );
     const apply = (): void => {
       this.#extraStreams = extraStreams;
-      this.#update();
+      this.#sendOrDeferSettings();
     };
     if (extraStreams >= this.#extraStreams) apply();
-    else this.#lowerTimer = this.#clock.after(LOWER_AFTER_MS, apply);
+    else this.#lowerStreamLimitTimer = this.#clock.after(LOWER_STREAM_LIMIT_AFTER_MS, apply);
   }
 
   /**
@@ -106,21 +109,28 @@ export class SessionLimits {
    */
   noteLargeRequest(account: Account): void {
     if (this.#wideWindows !== null) {
-      this.#wideWindows.timer.cancel();
-      this.#wideWindows.timer = this.#narrowLater();
+      this.#wideWindows.narrowingTimer.cancel();
+      this.#wideWindows.narrowingTimer = this.#narrowLater();
       return;
     }
     const { user } = account;
-    const count = (wideCounts.get(user) ?? 0) + 1;
-    if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isLowOnMemory(account)) return;
+    const wideConnectionCount = (wideConnectionCountByUser.get(user) ?? 0) + 1;
+    if (
+      wideConnectionCount * FLOW_CONTROL_WINDOWS.wideBytes > account.largestBytes / 8 ||
+      isLowOnMemory(account)
+    ) {
+      return;
+    }
     // Do not widen yet: the client has not acknowledged the last settings, which may have narrowed
     // the windows.
     if (this.#unacknowledgedSettings > 1) return;
-    const releaseMemory = account.borrow(WINDOWS.wideBytes, () => this.narrowWindows());
+    const releaseMemory = account.borrow(FLOW_CONTROL_WINDOWS.wideBytes, () =>
+      this.narrowWindows(),
+    );
     if (releaseMemory === null) return;
-    wideCounts.set(user, count);
-    this.#wideWindows = { releaseMemory, user, timer: this.#narrowLater() };
-    this.#update();
+    wideConnectionCountByUser.set(user, wideConnectionCount);
+    this.#wideWindows = { releaseMemory, user, narrowingTimer: this.#narrowLater() };
+    this.#sendOrDeferSettings();
   }
 
   /**
@@ -138,40 +148,43 @@ export class SessionLimits {
    */
   narrowWindows(): void {
     if (this.#wideWindows === null) return;
-    const { releaseMemory, user, timer } = this.#wideWindows;
+    const { releaseMemory, user, narrowingTimer } = this.#wideWindows;
     this.#wideWindows = null;
-    timer.cancel();
-    wideCounts.set(user, (wideCounts.get(user) ?? 1) - 1);
+    narrowingTimer.cancel();
+    wideConnectionCountByUser.set(user, (wideConnectionCountByUser.get(user) ?? 1) - 1);
     releaseMemory();
-    this.#send();
+    this.#sendSettings();
   }
 
   /** Call once the connection's calls have ended. */
   close(): void {
-    this.#lowerTimer?.cancel();
+    this.#lowerStreamLimitTimer?.cancel();
     this.narrowWindows();
   }
 
   #narrowLater(): Timer {
-    return this.#clock.after(WINDOWS.idleMs, () => this.narrowWindows());
+    return this.#clock.after(FLOW_CONTROL_WINDOWS.idleMs, () => this.narrowWindows());
   }
 
-  #update(): void {
+  #sendOrDeferSettings(): void {
     this.#hasUnsentSettings = true;
-    if (this.#unacknowledgedSettings < UNACKNOWLEDGED_MAX) this.#send();
+    if (this.#unacknowledgedSettings < UNACKNOWLEDGED_SETTINGS_MAX) this.#sendSettings();
   }
 
-  #send(): void {
+  #sendSettings(): void {
     if (this.#session.destroyed) return;
     this.#hasUnsentSettings = false;
     this.#unacknowledgedSettings += 1;
     const settings = {
       maxConcurrentStreams: this.streamsMax,
-      initialWindowSize: this.#wideWindows === null ? WINDOWS.narrowBytes : WINDOWS.wideBytes,
+      initialWindowSize:
+        this.#wideWindows === null
+          ? FLOW_CONTROL_WINDOWS.narrowBytes
+          : FLOW_CONTROL_WINDOWS.wideBytes,
     };
     this.#session.settings(settings, () => {
       this.#unacknowledgedSettings -= 1;
-      if (this.#hasUnsentSettings) this.#update();
+      if (this.#hasUnsentSettings) this.#sendOrDeferSettings();
     });
   }
 }
@@ -179,6 +192,6 @@ export class SessionLimits {
 function isLowOnMemory(account: Account): boolean {
   return (
     account.user.usage.requests > account.largestBytes / 4 ||
-    !account.hasRoom("connections", 2 * WINDOWS.wideBytes)
+    !account.hasRoom("connections", 2 * FLOW_CONTROL_WINDOWS.wideBytes)
   );
 }

@@ -5,13 +5,13 @@ import { ETCD_MINOR_VERSION, ETCD_VERSION } from "../version.ts";
 import { type Exchange, reply } from "./exchange.ts";
 import { JSON_HEADERS } from "./calls/gateway-wire.ts";
 
-const VERSIONS = JSON.stringify({
+const VERSION_BODY = JSON.stringify({
   etcdserver: ETCD_VERSION,
   etcdcluster: ETCD_MINOR_VERSION,
   storage: ETCD_MINOR_VERSION,
 });
 
-const NOT_FOUND =
+const NOT_FOUND_BODY =
   "this port serves etcd's v3 API (gRPC, and JSON under /v3/), /version, /health, /livez and " +
   "/readyz; metrics are on the port of http-listen\n";
 
@@ -28,14 +28,14 @@ export class StatusPages {
   async serve(exchange: Exchange, { pathname, searchParams }: URL): Promise<void> {
     const { probe, check } = PROBE_PATH.exec(pathname)?.groups ?? {};
     if (probe === undefined && pathname !== "/version" && pathname !== "/health") {
-      reply(exchange, 404, NOT_FOUND);
+      reply(exchange, 404, NOT_FOUND_BODY);
     } else if (exchange.method !== "GET" && exchange.method !== "HEAD") {
       reply(exchange, 405, "use GET\n", { allow: "GET, HEAD" });
     } else if (probe === "livez" || probe === "readyz") {
       const { status, text } = await this.#probes.run(probe, check, searchParams);
       reply(exchange, status, text);
     } else if (pathname === "/version") {
-      reply(exchange, 200, VERSIONS, JSON_HEADERS);
+      reply(exchange, 200, VERSION_BODY, JSON_HEADERS);
     } else {
       const reason = await this.#whyUnhealthy(searchParams);
       const text = JSON.stringify({ health: String(reason === ""), reason });

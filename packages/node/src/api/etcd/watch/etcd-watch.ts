@@ -5,7 +5,7 @@ import type { RevocableWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import type { WatchSyncState } from "../../../service/watch/watch-hub.ts";
 import type { Call } from "../rpc.ts";
-import { encodePart, toEtcdEvent, type Events } from "./event-parts.ts";
+import { encodeEventBatch, toEtcdEvent, type Events } from "./event-parts.ts";
 import { estimateEncodedBytes, type EventMemory } from "./event-memory.ts";
 
 /**
@@ -22,17 +22,17 @@ const MESSAGE_MAX_BYTES: number = 64 * 1024 * 1024;
 const EVENT_OVERHEAD_BYTES = 64;
 
 /** The memory of a buffered event, excluding its keys and values, which are shared with the store. */
-const HELD_EVENT_BYTES = 256;
+const BUFFERED_EVENT_BYTES = 256;
 /**
  * The nominal size of one batch of events from the store. This much memory must be available before
  * a batch is read. The memory budget is then charged for the batch's actual size.
  */
 const BATCH_BYTES: number = 256 * 1024;
 
-const FIRST_KEY: Uint8Array = Uint8Array.of(0);
+const SMALLEST_KEY: Uint8Array = Uint8Array.of(0);
 
 /** The events of one response. */
-export interface Delivery {
+export interface ResponseEvents {
   /**
    * Once the client has this response, it has every event up to this revision. That does not hold
    * if `fragment` is set.
@@ -44,7 +44,7 @@ export interface Delivery {
    * The events, already encoded. Used instead of `events` unless the watch has the `fragment`
    * option.
    */
-  readonly parts?: readonly Buffer[];
+  readonly encodedEvents?: readonly Buffer[];
 }
 
 /**
@@ -60,7 +60,7 @@ export function toNativeWatch(
     type: "Watch",
     requestId,
     // Copies, so that the watch does not keep the whole request alive.
-    key: key.length === 0 ? FIRST_KEY : new Uint8Array(key),
+    key: key.length === 0 ? SMALLEST_KEY : new Uint8Array(key),
     rangeEnd: new Uint8Array(rangeEnd),
     startRevision: Math.max(0, startRevision),
     prevKv,
@@ -110,7 +110,7 @@ export class EtcdWatch {
   /** The measured size of a dropped revision, kept until that revision has been read again. */
   #droppedRevision: { readonly revision: number; readonly bytes: number } | null = null;
   /** The revision of the last message from the store. */
-  #revision = 0;
+  #lastReadRevision = 0;
   #isRevisionIncomplete = false;
   /** Whether the client has received some fragments of a response, and is waiting for the last one. */
   #isLastFragmentPending = false;
@@ -157,11 +157,11 @@ export class EtcdWatch {
    * response replaces the events.
    */
   get #responseBytes(): number {
-    return Math.max(HELD_EVENT_BYTES * this.#eventCount, estimateEncodedBytes(this.#dataBytes));
+    return Math.max(BUFFERED_EVENT_BYTES * this.#eventCount, estimateEncodedBytes(this.#dataBytes));
   }
 
   syncState(): WatchSyncState {
-    return this.#permissionRefusal === null ? this.source.standing() : "behind";
+    return this.#permissionRefusal === null ? this.source.syncState() : "behind";
   }
 
   /** From now on, {@link pull} returns `refusal` instead of events. */
@@ -174,7 +174,10 @@ export class EtcdWatch {
    * `noRoom` if the watch holds no events and must wait for {@link neededBytes} of memory. A
    * refusal ends the watch.
    */
-  pull(memory: EventMemory, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
+  pull(
+    memory: EventMemory,
+    encoding: Call["encoding"],
+  ): ResponseEvents | Refusal | "noRoom" | null {
     this.pulledBytes = 0;
     if (this.#permissionRefusal !== null) return this.#permissionRefusal;
     if (this.#eventCount === 0 && !memory.canHold(this.neededBytes)) return "noRoom";
@@ -184,7 +187,7 @@ export class EtcdWatch {
   }
 
   /** If memory is short, the fragment is smaller. */
-  #pullFragment(memory: EventMemory): Delivery | Refusal | null {
+  #pullFragment(memory: EventMemory): ResponseEvents | Refusal | null {
     while (
       this.#dataBytes <= FRAGMENT_MAX_BYTES &&
       (this.#isRevisionIncomplete || this.#eventCount === 0)
@@ -192,49 +195,53 @@ export class EtcdWatch {
       if (this.#eventCount > 0 && !memory.canHold(this.#responseBytes + BATCH_BYTES)) break;
       const message = this.source.next();
       if (message === null || "code" in message) return message;
-      this.#add(message);
+      this.#bufferEvents(message);
       if (this.#eventCount === 0) break;
     }
-    return this.#take(
-      this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fragmentLength() : this.#eventCount,
+    return this.#takeBufferedEvents(
+      this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fragmentEventCount() : this.#eventCount,
     );
   }
 
   #pullWholeRevision(
     memory: EventMemory,
     encoding: Call["encoding"],
-  ): Delivery | Refusal | "noRoom" | null {
+  ): ResponseEvents | Refusal | "noRoom" | null {
     const message = this.source.next();
     if (message === null || "code" in message) return message;
-    this.#add(message);
-    if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > memory.largestBytes) {
-      const text = `the events of revision ${this.#revision} are too large for one response of this node: watch with fragment, or without prev_kv`;
+    this.#bufferEvents(message);
+    if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > memory.maxReservationBytes) {
+      const text = `the events of revision ${this.#lastReadRevision} are too large for one response of this node: watch with fragment, or without prev_kv`;
       return { code: "tooLarge", message: text };
     }
-    if (this.#isOnlyMeasuring || !memory.canHold(this.#responseBytes)) this.#drop();
+    if (this.#isOnlyMeasuring || !memory.canHold(this.#responseBytes)) {
+      this.#dropEventsAndOnlyMeasure();
+    }
     if (this.#bufferedEvents.length > 0) {
-      this.#encodedEvents.push(encodePart(message.events, encoding));
+      this.#encodedEvents.push(encodeEventBatch(message.events, encoding));
       this.#bufferedEvents = [];
     }
     if (this.#isRevisionIncomplete) return null;
     return this.#isOnlyMeasuring ? this.#rewind(memory) : this.#takeWholeRevision();
   }
 
-  #takeWholeRevision(): Delivery | null {
-    if (this.#revision >= (this.#droppedRevision?.revision ?? 0)) this.#droppedRevision = null;
-    if (this.#encodedEvents.length === 0) return this.#take(this.#eventCount);
+  #takeWholeRevision(): ResponseEvents | null {
+    if (this.#lastReadRevision >= (this.#droppedRevision?.revision ?? 0)) {
+      this.#droppedRevision = null;
+    }
+    if (this.#encodedEvents.length === 0) return this.#takeBufferedEvents(this.#eventCount);
     this.#eventCount = 0;
     this.#dataBytes = 0;
     this.wasIdleThisInterval = false;
     return {
-      revision: this.#revision,
+      revision: this.#lastReadRevision,
       fragment: false,
       events: [],
-      parts: this.#encodedEvents.splice(0),
+      encodedEvents: this.#encodedEvents.splice(0),
     };
   }
 
-  #drop(): void {
+  #dropEventsAndOnlyMeasure(): void {
     this.#isOnlyMeasuring = true;
     this.#bufferedEvents = [];
     this.#encodedEvents = [];
@@ -249,8 +256,8 @@ export class EtcdWatch {
     return memory.canHold(this.neededBytes) ? null : "noRoom";
   }
 
-  #add({ revision, isPart, events }: WatchEvents): void {
-    this.#revision = revision;
+  #bufferEvents({ revision, isPart, events }: WatchEvents): void {
+    this.#lastReadRevision = revision;
     this.#isRevisionIncomplete = isPart;
     if (this.#eventCount === 0) this.#firstRevision = events[0]?.kv.modRevision ?? 0;
     this.#eventCount += events.length;
@@ -266,7 +273,7 @@ export class EtcdWatch {
    * How many of the buffered events fit in one fragment. At least 1, because an event is never
    * split.
    */
-  #fragmentLength(): number {
+  #fragmentEventCount(): number {
     let bytes = 0;
     const count = this.#bufferedEvents.findIndex(
       (event) => (bytes += sizeOf(event)) > FRAGMENT_MAX_BYTES,
@@ -274,7 +281,7 @@ export class EtcdWatch {
     return Math.max(1, count);
   }
 
-  #take(count: number): Delivery | null {
+  #takeBufferedEvents(count: number): ResponseEvents | null {
     if (
       count === 0 &&
       (this.#isRevisionIncomplete || (!this.wantsProgress && !this.#isLastFragmentPending))
@@ -287,7 +294,7 @@ export class EtcdWatch {
     this.#isLastFragmentPending = this.isMidRevision;
     this.wasIdleThisInterval = false;
     return {
-      revision: this.#revision,
+      revision: this.#lastReadRevision,
       fragment: this.#isLastFragmentPending,
       events: taken.map(toEtcdEvent),
     };

@@ -1,9 +1,9 @@
-import type { Account, Reservation, Shortfall } from "../../../budget/account.ts";
+import type { Account, Reservation, MemoryRefusal } from "../../../budget/account.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { MemoryCharge } from "../memory-charge.ts";
 
 /** The assumed ratio of encoded size to data size. It allows for base64 in JSON. */
-const ENCODED_RATIO = 1.5;
+const ENCODED_SIZE_RATIO = 1.5;
 /**
  * A watch stream that has waited this long for memory gives up. Its client is told to resume the
  * watch, possibly on another node.
@@ -12,13 +12,13 @@ const WAIT_MAX_MS = 30_000;
 
 /** The memory of a response with `dataBytes` of keys and values. */
 export function estimateEncodedBytes(dataBytes: number): number {
-  return Math.ceil(ENCODED_RATIO * dataBytes);
+  return Math.ceil(ENCODED_SIZE_RATIO * dataBytes);
 }
 
 /** Why a stream gave up waiting for memory. */
 export interface MemoryWaitFailure {
   /** The budget's reason for refusing the last reservation. */
-  readonly shortfall: Shortfall;
+  readonly shortfall: MemoryRefusal;
   /**
    * True if waiting cannot help, because too much of the budget is held by long-lived connections
    * and watches.
@@ -34,9 +34,9 @@ export class EventMemory {
   readonly #account: Account;
   readonly #clock: Clock;
   readonly #wake: () => void;
-  readonly #held = new MemoryCharge();
+  readonly #heldMemory = new MemoryCharge();
   #pendingReservation: Reservation | null = null;
-  #shortfall: Shortfall | null = null;
+  #lastShortfall: MemoryRefusal | null = null;
   #waitingSinceMs: number | null = null;
 
   constructor(account: Account, clock: Clock, wake: () => void) {
@@ -46,13 +46,13 @@ export class EventMemory {
   }
 
   /** The most memory that the budget can ever grant for one response. */
-  get largestBytes(): number {
+  get maxReservationBytes(): number {
     return this.#account.largestBytes;
   }
 
   /** Whether the stream can have `bytes` in total now, counting the memory that it already holds. */
   canHold(bytes: number): boolean {
-    const moreBytes = bytes - this.#held.bytes;
+    const moreBytes = bytes - this.#heldMemory.bytes;
     return moreBytes <= 0 || this.#account.hasRoom("replies", moreBytes);
   }
 
@@ -60,9 +60,9 @@ export class EventMemory {
   hold(bytes: number): void {
     this.#pendingReservation?.release();
     this.#pendingReservation = null;
-    this.#shortfall = null;
+    this.#lastShortfall = null;
     this.#waitingSinceMs = null;
-    this.#held.set(this.#account, "replies", bytes);
+    this.#heldMemory.set(this.#account, "replies", bytes);
     // Report progress, because the budget treats a client as stalled if it holds memory without
     // making any. Here the delay is not the client's fault: the node is still building the
     // response.
@@ -76,22 +76,22 @@ export class EventMemory {
    */
   wait(bytes: number): MemoryWaitFailure | null {
     const account = this.#account;
-    const shortfall = this.#shortfall;
-    this.#held.release();
+    const shortfall = this.#lastShortfall;
+    this.#heldMemory.release();
     if (this.#pendingReservation !== null || account.isClosed) return null;
     const nowMs = this.#clock.nowMs();
     this.#waitingSinceMs ??= nowMs;
-    this.#shortfall = null;
+    this.#lastShortfall = null;
     if (shortfall !== null) {
       const isPermanent = bytes > account.attainableBytes;
       if (isPermanent || nowMs - this.#waitingSinceMs >= WAIT_MAX_MS) {
         return { shortfall, isPermanent };
       }
     }
-    this.#pendingReservation = account.reserve("replies", bytes, (refused) => {
-      if (refused === null) this.hold(bytes);
+    this.#pendingReservation = account.reserve("replies", bytes, (newShortfall) => {
+      if (newShortfall === null) this.hold(bytes);
       this.#pendingReservation = null;
-      this.#shortfall = refused;
+      this.#lastShortfall = newShortfall;
       this.#wake();
     });
     if (this.#pendingReservation.isGranted) {

@@ -21,16 +21,23 @@ const JOINED_MAX_BYTES: number = 64 * 1024;
  * Caches encodings by event array. Watches that receive the same events get the same array from the
  * store.
  */
-const ENCODED = { grpc: new WeakMap<object, Buffer>(), json: new WeakMap<object, Buffer>() };
+const ENCODED_PART_CACHE = {
+  grpc: new WeakMap<object, Buffer>(),
+  json: new WeakMap<object, Buffer>(),
+};
 
 export function toEtcdEvent({ type, kv, prevKv }: WatchEvent): Events[number] {
   return { type: type === "put" ? EventType.PUT : EventType.DELETE, kv, prevKv };
 }
 
 /** The result may be shared, and must not be changed. */
-export function encodePart(events: readonly WatchEvent[], encoding: Call["encoding"]): Buffer {
-  const part = ENCODED[encoding].get(events) ?? encode(events.map(toEtcdEvent), encoding);
-  ENCODED[encoding].set(events, part);
+export function encodeEventBatch(
+  events: readonly WatchEvent[],
+  encoding: Call["encoding"],
+): Buffer {
+  const part =
+    ENCODED_PART_CACHE[encoding].get(events) ?? encode(events.map(toEtcdEvent), encoding);
+  ENCODED_PART_CACHE[encoding].set(events, part);
   return part;
 }
 
@@ -69,9 +76,9 @@ function frameParts(
   encoding: Call["encoding"],
 ): Buffer[] {
   if (encoding === "json") {
-    const start = JSON.stringify({ result: toJson(WatchResponse, fields) }).slice(0, -2);
+    const unclosedJson = JSON.stringify({ result: toJson(WatchResponse, fields) }).slice(0, -2);
     const items = parts.map((part, at) => part.subarray(at === 0 ? 1 : 0));
-    return [Buffer.from(`${start},"events":[`), ...items, Buffer.from("]}}\n")];
+    return [Buffer.from(`${unclosedJson},"events":[`), ...items, Buffer.from("]}}\n")];
   }
   const head = WatchResponse.frame(fields);
   const length = parts.reduce((sum, part) => sum + part.length, head.length - GRPC_PREFIX_BYTES);

@@ -16,7 +16,7 @@ import { describeRefusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.ts";
 import { toGrpcStatus } from "../errors.ts";
-import type { RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
+import type { RequestMemoryCharge, RequestStream, ResponseStream } from "../rpc.ts";
 import { type EtcdWatch, toNativeWatch } from "./etcd-watch.ts";
 import { joinParts } from "./event-parts.ts";
 import { EventMemory } from "./event-memory.ts";
@@ -24,16 +24,16 @@ import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
 import { PermissionCheck } from "../../../service/access/permission-check.ts";
 
 /** The id in a response that is for no watch, or for all of them. */
-const NO_WATCH = -1;
+const NO_WATCH_ID = -1;
 /**
  * The reply scheduler limits the bytes sent per event loop turn, so other work is also counted in
  * bytes. Each `sendNext` call counts as this many, plus the size of the events that it reads.
  */
-const STEP_BYTES = 4096;
+const STEP_COST_BYTES = 4096;
 /** Checking one watch for a progress request counts as this many bytes. */
-const CHECK_BYTES = 16;
+const PROGRESS_CHECK_COST_BYTES = 16;
 /** With this many requests waiting, no more are read. */
-const WAITING_MAX = 16;
+const QUEUED_REQUESTS_MAX = 16;
 /** How often a progress request checks whether the store has reached the revision that it needs. */
 const PROGRESS_POLL_MS = 20;
 /** With `progress_notify`, a watch gets a response this often even if the store is idle, as in etcd. */
@@ -43,7 +43,7 @@ const IDLE_PROGRESS_INTERVAL_MS: number = 10 * 60 * 1000;
  * The cancel reason of a watch whose revision was compacted. etcd sends none, which leaves the npm
  * client `etcd3` with an empty error message.
  */
-const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+const COMPACTED_CANCEL_REASON = "etcdserver: mvcc: required revision has been compacted";
 
 /**
  * Status code names for the text of an access error. The Go client matches that exact text to
@@ -76,14 +76,14 @@ export interface WatchStreamOptions {
  */
 export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #options: WatchStreamOptions;
-  readonly #table: WatchTable;
-  readonly #requests: { request: WatchRequest; memory: RequestMemory | undefined }[] = [];
+  readonly #watches: WatchTable;
+  readonly #requests: { request: WatchRequest; memory: RequestMemoryCharge | undefined }[] = [];
   readonly #memory: EventMemory;
   /**
    * The watch that must be served before any other. Either only part of one revision's events has
    * been sent to it, or it is waiting for memory.
    */
-  #current: EtcdWatch | null = null;
+  #unfinishedWatch: EtcdWatch | null = null;
   /** The permission check of the first queued request. */
   readonly #permissionCheck: PermissionCheck;
   #isCatchingUp = false;
@@ -96,23 +96,23 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   constructor(options: WatchStreamOptions) {
     const { service, responses, clock } = options;
     this.#options = options;
-    this.#memory = new EventMemory(options.account, clock, this.#wake);
+    this.#memory = new EventMemory(options.account, clock, this.#scheduleStep);
     this.#permissionCheck = new PermissionCheck(service.access, () =>
       this.#pauseRequestsForCatchUp(),
     );
-    this.#table = new WatchTable({ ...options, onReady: this.#wake });
+    this.#watches = new WatchTable({ ...options, onReady: this.#scheduleStep });
     this.#idleProgressTimer = clock.after(IDLE_PROGRESS_INTERVAL_MS, () =>
       this.#sendIdleProgress(),
     );
-    responses.onDrain(this.#wake);
+    responses.onDrain(this.#scheduleStep);
     service.access.addListener(this.#recheckPermissions);
   }
 
-  onRequest(request: WatchRequest, memory?: RequestMemory): void {
-    if (this.#requests.push({ request, memory }) >= WAITING_MAX) {
+  onRequest(request: WatchRequest, memory?: RequestMemoryCharge): void {
+    if (this.#requests.push({ request, memory }) >= QUEUED_REQUESTS_MAX) {
       this.#options.responses.setPaused(true);
     }
-    this.#wake();
+    this.#scheduleStep();
   }
 
   /**
@@ -124,7 +124,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   /** Releases the watches, timers and memory, once the gRPC stream has ended. */
   close(): void {
     this.#isClosed = true;
-    for (const { id } of this.#table.all()) this.#table.close(id);
+    for (const { id } of this.#watches.all()) this.#watches.close(id);
     for (const { memory } of this.#requests.splice(0)) memory?.release();
     this.#memory.hold(0);
     this.#progressTimer?.cancel();
@@ -136,26 +136,26 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   sendNext(): number {
     if (this.#isClosed || !this.#options.responses.isWritable) return 0;
     const hasRequest = this.#requests.length > 0 && !this.#isCatchingUp;
-    let bytes = STEP_BYTES;
+    let bytes = STEP_COST_BYTES;
     if (hasRequest && !this.#isMidRevision) {
       this.#serveRequest();
     } else {
-      const watch = this.#current ?? this.#table.takeReady();
+      const watch = this.#unfinishedWatch ?? this.#watches.takeReady();
       // `#memory` schedules the next step once the wait for memory ends.
-      if (watch !== null && !this.#pull(watch)) return bytes + watch.pulledBytes;
+      if (watch !== null && !this.#sendNextEvents(watch)) return bytes + watch.pulledBytes;
       bytes += watch?.pulledBytes ?? 0;
     }
-    const isDrained = this.#current === null && !this.#table.hasReady;
+    const isDrained = this.#unfinishedWatch === null && !this.#watches.hasReady;
     if (isDrained) bytes += this.#answerProgress();
-    if (!isDrained || hasRequest) this.#wake();
+    if (!isDrained || hasRequest) this.#scheduleStep();
     return bytes;
   }
 
   get #isMidRevision(): boolean {
-    return this.#current?.isMidRevision === true;
+    return this.#unfinishedWatch?.isMidRevision === true;
   }
 
-  readonly #wake = (): void => {
+  readonly #scheduleStep = (): void => {
     if (!this.#isClosed) this.#options.scheduler.add(this);
   };
 
@@ -190,32 +190,32 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#isCatchingUp = true;
     return () => {
       this.#isCatchingUp = false;
-      this.#wake();
+      this.#scheduleStep();
     };
   }
 
   #create(request: WatchCreateRequest): void {
     const { backend, store } = this.#options;
-    if (request.startRevision < 0) return this.#reject(COMPACTED);
-    const watchId = this.#table.idFor(request);
-    const watch = this.#table.open(request, watchId, backend.revision);
+    if (request.startRevision < 0) return this.#reject(COMPACTED_CANCEL_REASON);
+    const watchId = this.#watches.idFor(request);
+    const watch = this.#watches.open(request, watchId, backend.revision);
     const isCompacted = typeof watch !== "string" && "code" in watch && watch.code === "compacted";
     if (!isCompacted && (typeof watch === "string" || "code" in watch)) {
       this.#reject(watch);
       return;
     }
-    this.#table.useId(request);
+    this.#watches.markIdUsed(request);
     this.#send({ watchId, created: true });
     if (!isCompacted) return;
     const { compactRevision } = store;
-    this.#send({ watchId, canceled: true, compactRevision, cancelReason: COMPACTED });
+    this.#send({ watchId, canceled: true, compactRevision, cancelReason: COMPACTED_CANCEL_REASON });
   }
 
   #reject(rejection: Rejection): void {
     const isText = typeof rejection === "string";
     if (!isText && this.#endStreamIfTemporary(rejection)) return;
     const cancelReason = isText ? rejection : this.#formatReason(rejection);
-    this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
+    this.#send({ watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason });
   }
 
   /**
@@ -234,17 +234,18 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   }
 
   #cancel(watchId: WatchId, fields: Init<WatchResponse>): void {
-    if (this.#current?.id === watchId) {
-      this.#current = null;
+    if (this.#unfinishedWatch?.id === watchId) {
+      this.#unfinishedWatch = null;
       this.#memory.hold(0);
     }
-    if (this.#table.close(watchId)) this.#send({ watchId, canceled: true, ...fields });
+    if (this.#watches.close(watchId)) this.#send({ watchId, canceled: true, ...fields });
   }
 
   #fail(watch: EtcdWatch, refusal: Refusal): void {
     if (this.#endStreamIfTemporary(refusal)) return;
     const { compactRevision } = refusal;
-    const cancelReason = compactRevision === undefined ? this.#formatReason(refusal) : COMPACTED;
+    const cancelReason =
+      compactRevision === undefined ? this.#formatReason(refusal) : COMPACTED_CANCEL_REASON;
     this.#cancel(watch.id, { compactRevision: compactRevision ?? 0, cancelReason });
   }
 
@@ -252,25 +253,25 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
    * Reads the watch's next events and sends them. Returns false if the watch has to wait for
    * memory.
    */
-  #pull(watch: EtcdWatch): boolean {
+  #sendNextEvents(watch: EtcdWatch): boolean {
     const { backend, responses } = this.#options;
     const { encoding } = responses;
-    this.#current = watch;
-    const next = watch.pull(this.#memory, encoding);
-    if (next === "noRoom") return this.#waitForMemory(watch);
-    if (next !== null && "code" in next) {
-      this.#fail(watch, next);
+    this.#unfinishedWatch = watch;
+    const pullResult = watch.pull(this.#memory, encoding);
+    if (pullResult === "noRoom") return this.#waitForMemory(watch);
+    if (pullResult !== null && "code" in pullResult) {
+      this.#fail(watch, pullResult);
       return true;
     }
-    if (!watch.mustBeServedNext) this.#current = null;
+    if (!watch.mustBeServedNext) this.#unfinishedWatch = null;
     this.#memory.hold(watch.memoryBytes);
-    if (next !== null) {
+    if (pullResult !== null) {
       // etcd puts the store's revision in the header. We put the last delivered revision there,
       // because some clients resume after the header's revision and would otherwise skip events.
-      const { revision, fragment, events, parts } = next;
+      const { revision, fragment, events, encodedEvents } = pullResult;
       const response = { header: backend.header(revision), watchId: watch.id, fragment, events };
-      if (parts === undefined) responses.send(response);
-      else for (const bytes of joinParts(response, parts, encoding)) responses.write(bytes);
+      if (encodedEvents === undefined) responses.send(response);
+      else for (const bytes of joinParts(response, encodedEvents, encoding)) responses.write(bytes);
     }
     return true;
   }
@@ -295,24 +296,27 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
    * Answers the pending progress request with the store's revision, if that is safe. After a
    * reconnect, clients resume every watch of the stream from that revision. So the answer waits
    * while any watch has unsent events, or is to start at a future revision. Returns the cost of the
-   * check (see `CHECK_BYTES`).
+   * check (see `PROGRESS_CHECK_COST_BYTES`).
    */
   #answerProgress(): number {
     const { store, clock } = this.#options;
     // Without watches the request gets no answer, as in etcd, which sends the answer through one of
     // the watches.
-    if (this.#table.size === 0) this.#minProgressRevision = null;
+    if (this.#watches.size === 0) this.#minProgressRevision = null;
     if (this.#minProgressRevision === null || this.#isClosed) return 0;
-    if (store.revision >= this.#minProgressRevision && this.#table.areAllCurrent()) {
+    if (
+      store.revision >= this.#minProgressRevision &&
+      this.#watches.checkAllCurrentAndQueueLagging()
+    ) {
       this.#minProgressRevision = null;
-      this.#send({ watchId: NO_WATCH }, store.revision);
+      this.#send({ watchId: NO_WATCH_ID }, store.revision);
     } else {
       this.#progressTimer ??= clock.after(PROGRESS_POLL_MS, () => {
         this.#progressTimer = null;
-        this.#wake();
+        this.#scheduleStep();
       });
     }
-    return CHECK_BYTES * this.#table.size;
+    return PROGRESS_CHECK_COST_BYTES * this.#watches.size;
   }
 
   #sendIdleProgress(): void {
@@ -320,8 +324,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#idleProgressTimer = clock.after(IDLE_PROGRESS_INTERVAL_MS, () =>
       this.#sendIdleProgress(),
     );
-    for (const watch of this.#table.all()) {
-      const isDue = watch.wantsProgress && watch.wasIdleThisInterval && this.#current === null;
+    for (const watch of this.#watches.all()) {
+      const isDue =
+        watch.wantsProgress && watch.wasIdleThisInterval && this.#unfinishedWatch === null;
       if (isDue && responses.isWritable && watch.syncState() === "current") {
         this.#send({ watchId: watch.id }, store.revision);
       }
@@ -331,13 +336,13 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
 
   /** Ends the watches whose user has lost read permission. Undelivered events are not sent. */
   readonly #recheckPermissions = (): void => {
-    for (const watch of this.#table.all()) {
+    for (const watch of this.#watches.all()) {
       const refusal = watch.source.recheck();
       if (refusal === null) continue;
       // Do not send the cancellation now: another watch may be partway through a fragmented
       // response, which must not be interrupted. It is sent when this watch is next served.
       watch.revoke(refusal);
-      this.#table.ready(watch.source);
+      this.#watches.ready(watch.source);
     }
   };
 

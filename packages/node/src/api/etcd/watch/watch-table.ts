@@ -11,7 +11,7 @@ import type { Watcher, WatchSink } from "../../../service/watch/watch-hub.ts";
 import { EtcdWatch, toNativeWatch } from "./etcd-watch.ts";
 
 /** The memory of a watch, excluding its keys, as measured on Node.js 26. */
-const WATCH_BYTES = 2304;
+const WATCH_OVERHEAD_BYTES = 2304;
 
 /** The number of open watches on one connection. All of the connection's streams share this counter. */
 export interface WatchCount {
@@ -46,15 +46,15 @@ export class WatchTable implements WatchSink {
    * The same watches, by their request id in Quorate's native protocol. The etcd watch id cannot
    * serve as the request id, because watch ids have a wider range.
    */
-  readonly #byRequest = new Map<number, EtcdWatch>();
+  readonly #watchesByRequestId = new Map<number, EtcdWatch>();
   #nextRequestId = 0;
   /** The request ids of the watches that may have events, in round-robin order. */
-  readonly #ready = new Set<number>();
+  readonly #readyRequestIds = new Set<number>();
   /**
-   * The position in `#ready`. It is kept between calls of `takeReady`, because a new Set iterator
-   * would have to skip all deleted entries again.
+   * The position in `#readyRequestIds`. It is kept between calls of `takeReady`, because a new Set
+   * iterator would have to skip all deleted entries again.
    */
-  #cursor = this.#ready.values();
+  #readyIterator = this.#readyRequestIds.values();
   #nextWatchId = 0;
 
   constructor(options: WatchTableOptions) {
@@ -66,7 +66,7 @@ export class WatchTable implements WatchSink {
   }
 
   get hasReady(): boolean {
-    return this.#ready.size > 0;
+    return this.#readyRequestIds.size > 0;
   }
 
   all(): Iterable<EtcdWatch> {
@@ -84,7 +84,7 @@ export class WatchTable implements WatchSink {
    * Marks the id that `idFor` generated as used. Call it for every watch that is created, even one
    * that is cancelled at once.
    */
-  useId({ watchId }: WatchCreateRequest): void {
+  markIdUsed({ watchId }: WatchCreateRequest): void {
     if (watchId === 0) this.#nextWatchId += 1;
   }
 
@@ -104,14 +104,14 @@ export class WatchTable implements WatchSink {
     }
     const memoryRefusal = account.tryCharge("watches", watchBytes(nativeRequest));
     if (memoryRefusal !== null) return memoryRefusal;
-    const source = service.watch(nativeRequest, context, this);
-    if ("code" in source) {
+    const nativeWatcher = service.watch(nativeRequest, context, this);
+    if ("code" in nativeWatcher) {
       account.release("watches", watchBytes(nativeRequest));
-      return source;
+      return nativeWatcher;
     }
-    const watch = new EtcdWatch(id, source, request);
+    const watch = new EtcdWatch(id, nativeWatcher, request);
     this.#watches.set(id, watch);
-    this.#byRequest.set(nativeRequest.requestId, watch);
+    this.#watchesByRequestId.set(nativeRequest.requestId, watch);
     watchCount.watches += 1;
     return watch;
   }
@@ -123,34 +123,34 @@ export class WatchTable implements WatchSink {
     watch.source.close();
     this.#options.account.release("watches", watchBytes(watch.source.request));
     this.#watches.delete(id);
-    this.#byRequest.delete(watch.source.request.requestId);
-    this.#ready.delete(watch.source.request.requestId);
+    this.#watchesByRequestId.delete(watch.source.request.requestId);
+    this.#readyRequestIds.delete(watch.source.request.requestId);
     this.#options.watchCount.watches -= 1;
     return true;
   }
 
   ready({ request }: Pick<Watcher, "request">): void {
-    this.#ready.add(request.requestId);
+    this.#readyRequestIds.add(request.requestId);
     this.#options.onReady();
   }
 
   takeReady(): EtcdWatch | null {
-    if (this.#ready.size === 0) return null;
-    let id = this.#cursor.next().value;
+    if (this.#readyRequestIds.size === 0) return null;
+    let id = this.#readyIterator.next().value;
     if (id === undefined) {
-      this.#cursor = this.#ready.values();
-      id = this.#cursor.next().value;
+      this.#readyIterator = this.#readyRequestIds.values();
+      id = this.#readyIterator.next().value;
     }
     if (id === undefined) return null;
-    this.#ready.delete(id);
-    return this.#byRequest.get(id) ?? null;
+    this.#readyRequestIds.delete(id);
+    return this.#watchesByRequestId.get(id) ?? null;
   }
 
   /**
    * Whether every watch has been sent all events so far. Watches that are behind are queued to be
    * served.
    */
-  areAllCurrent(): boolean {
+  checkAllCurrentAndQueueLagging(): boolean {
     let areCurrent = true;
     for (const watch of this.#watches.values()) {
       const syncState = watch.syncState();
@@ -162,7 +162,7 @@ export class WatchTable implements WatchSink {
 }
 
 function watchBytes({ key, rangeEnd }: KeyRange): number {
-  return WATCH_BYTES + key.length + rangeEnd.length;
+  return WATCH_OVERHEAD_BYTES + key.length + rangeEnd.length;
 }
 
 function isEmptyRange(range: KeyRange): boolean {

@@ -69,16 +69,17 @@ export class ExpectedReplies {
   /** Expected replies that a later message supersedes. */
   readonly #superseded = new Set<ExpectedReply>();
   /** The log up to this index is durable, or is being written. */
-  #batchedIndex: LogIndex;
+  #lastBatchedIndex: LogIndex;
 
   constructor(node: NodeId, lastLogIndex: LogIndex) {
     this.#node = node;
-    this.#batchedIndex = lastLogIndex;
+    this.#lastBatchedIndex = lastLogIndex;
   }
 
   expect(reply: ExpectedReply): void {
     this.#expected.push(reply);
-    const isBatched = reply.type !== "AppendEntriesReply" || reply.matchIndex <= this.#batchedIndex;
+    const isBatched =
+      reply.type !== "AppendEntriesReply" || reply.matchIndex <= this.#lastBatchedIndex;
     if (!isBatched) this.#unbatched.add(reply);
   }
 
@@ -91,30 +92,30 @@ export class ExpectedReplies {
       const isTruncated = reply.type === "AppendEntriesReply" && reply.matchIndex >= index;
       return !isTruncated || !this.#unbatched.has(reply);
     });
-    this.#batchedIndex = Math.min(this.#batchedIndex, index - 1);
+    this.#lastBatchedIndex = Math.min(this.#lastBatchedIndex, index - 1);
   }
 
   /** A snapshot that ends at `index` replaces the whole log (Raft §7). */
   snapshotInstalled(index: LogIndex): void {
     this.logTruncated(1);
-    this.#batchedIndex = index;
+    this.#lastBatchedIndex = index;
   }
 
   outputTaken({ messages, messagesAfterPersist, persist }: Output): void {
-    for (const { to, message } of messages) this.#sent(to, message);
+    for (const { to, message } of messages) this.#checkSentReply(to, message);
     for (const envelope of messagesAfterPersist) {
-      this.#sent(envelope.to, envelope.message);
+      this.#checkSentReply(envelope.to, envelope.message);
       for (const reply of this.#expected) {
         if (isSupersededBy(reply, envelope)) this.#superseded.add(reply);
       }
     }
     if (persist === null) return;
-    this.#batchedIndex = persist.entries.at(-1)?.index ?? this.#batchedIndex;
+    this.#lastBatchedIndex = persist.entries.at(-1)?.index ?? this.#lastBatchedIndex;
     // Every reply that waited for this batch must be released with it.
-    const required = this.#expected.find((reply) => this.#isRequired(reply));
+    const missingReply = this.#expected.find((reply) => this.#isRequired(reply));
     requireRule(
-      required === undefined,
-      () => `${this.#node} never sent the reply ${JSON.stringify(required)}`,
+      missingReply === undefined,
+      () => `${this.#node} never sent the reply ${JSON.stringify(missingReply)}`,
     );
     this.#expected = [];
     this.#unbatched.clear();
@@ -125,12 +126,16 @@ export class ExpectedReplies {
     return reply.isRequired && !this.#superseded.has(reply);
   }
 
-  #sent(to: NodeId, message: RaftMessage): void {
+  #checkSentReply(to: NodeId, message: RaftMessage): void {
     if (!REPLY_TYPES.has(message.type)) return;
-    const fits = (reply: ExpectedReply): boolean => reply.to === to && matches(reply, message);
+    const matchesSentMessage = (reply: ExpectedReply): boolean =>
+      reply.to === to && matches(reply, message);
     // If both a required and an optional reply match, count it as the required one.
-    const required = this.#expected.findIndex((reply) => this.#isRequired(reply) && fits(reply));
-    const at = required >= 0 ? required : this.#expected.findIndex(fits);
+    const requiredPosition = this.#expected.findIndex(
+      (reply) => this.#isRequired(reply) && matchesSentMessage(reply),
+    );
+    const at =
+      requiredPosition >= 0 ? requiredPosition : this.#expected.findIndex(matchesSentMessage);
     requireRule(
       at >= 0,
       () =>

@@ -10,9 +10,9 @@ interface LeaderRead {
   readonly from: NodeId;
   readonly id: RequestId;
   /** The heartbeat round that a quorum must acknowledge: one sent after the request. */
-  readonly round: number;
+  readonly requiredRound: number;
   /** The commit index at the time of the request. The read index must not be lower. */
-  readonly commitIndex: LogIndex;
+  readonly minReadIndex: LogIndex;
   /** The leadership period in which the read began. Each change of leader or term starts a new one. */
   readonly period: number;
   isConfirmed: boolean;
@@ -24,7 +24,7 @@ interface LeaderRead {
  * acknowledged a heartbeat round that began after the request.
  */
 export class ReadRules {
-  readonly #node: NodeId;
+  readonly #nodeId: NodeId;
   /**
    * All read ids used so far, across restarts. An id must not be reused, or a late reply could
    * match a new request.
@@ -39,19 +39,19 @@ export class ReadRules {
   #leaderReads: LeaderRead[] = [];
   /** The latest round that each follower has acknowledged in this leadership period. */
   readonly #ackedRounds = new Map<NodeId, number>();
-  #period = 0;
+  #leadershipPeriod = 0;
 
   constructor(node: NodeId, usedIds: Set<RequestId>) {
-    this.#node = node;
+    this.#nodeId = node;
     this.#usedIds = usedIds;
   }
 
   /** One of the server's own clients requested a read, in the state `view`. */
   localReadRequested(id: RequestId, view: RaftView): void {
-    requireRule(!this.#usedIds.has(id), () => `${this.#node} reused the read id ${id}`);
+    requireRule(!this.#usedIds.has(id), () => `${this.#nodeId} reused the read id ${id}`);
     this.#usedIds.add(id);
-    this.#pendingReads.set(id, this.#period);
-    this.#addLeaderRead(this.#node, id, view);
+    this.#pendingReads.set(id, this.#leadershipPeriod);
+    this.#addLeaderRead(this.#nodeId, id, view);
   }
 
   /** A follower requested a read index for one of its clients. */
@@ -67,7 +67,7 @@ export class ReadRules {
       after.currentTerm === before.currentTerm &&
       (after.role === "leader") === (before.role === "leader");
     if (isSamePeriod) return;
-    this.#period += 1;
+    this.#leadershipPeriod += 1;
     this.#ackedRounds.clear();
   }
 
@@ -81,12 +81,12 @@ export class ReadRules {
       this.#recordAck(input.from, input.message, before);
     }
     for (const read of this.#leaderReads) {
-      if (read.isConfirmed || read.period !== this.#period) continue;
+      if (read.isConfirmed || read.period !== this.#leadershipPeriod) continue;
       // Stop at the first read that lacks a quorum. Later reads need the same round or a newer one,
       // so they lack it too.
       const isAckedByQuorum = hasQuorum(
         after.configuration,
-        (id) => id === this.#node || (this.#ackedRounds.get(id) ?? 0) >= read.round,
+        (id) => id === this.#nodeId || (this.#ackedRounds.get(id) ?? 0) >= read.requiredRound,
       );
       if (!isAckedByQuorum) return;
       read.isConfirmed = true;
@@ -95,30 +95,36 @@ export class ReadRules {
 
   outputTaken({ messages, readStates, abortedReads }: Output): void {
     for (const { requestId, readIndex } of readStates) {
-      this.#ended(requestId);
-      this.#checkServed(this.#node, requestId, readIndex);
+      this.#completePendingRead(requestId);
+      this.#checkServed(this.#nodeId, requestId, readIndex);
     }
-    for (const requestId of abortedReads) this.#ended(requestId);
+    for (const requestId of abortedReads) this.#completePendingRead(requestId);
     for (const { to, message } of messages) {
       if (message.type !== "ReadIndexReply") continue;
       const { requestId, readIndex } = message;
       if (readIndex !== null) this.#checkServed(to, requestId, readIndex);
     }
-    if (this.#leaderReads[0]?.period !== this.#period) {
-      this.#leaderReads = this.#leaderReads.filter(({ period }) => period === this.#period);
+    if (this.#leaderReads[0]?.period !== this.#leadershipPeriod) {
+      this.#leaderReads = this.#leaderReads.filter(
+        ({ period }) => period === this.#leadershipPeriod,
+      );
     }
     const [oldest] = this.#pendingReads;
     if (oldest === undefined) return;
     const [id, period] = oldest;
     requireRule(
-      period === this.#period,
-      () => `${this.#node} did not abort read ${id} when its leader was lost`,
+      period === this.#leadershipPeriod,
+      () => `${this.#nodeId} did not abort read ${id} when its leader was lost`,
     );
   }
 
   #addLeaderRead(from: NodeId, id: RequestId, { role, round, commitIndex }: RaftView): void {
     if (role !== "leader") return;
-    const requirements = { round: round + 1, commitIndex, period: this.#period };
+    const requirements = {
+      requiredRound: round + 1,
+      minReadIndex: commitIndex,
+      period: this.#leadershipPeriod,
+    };
     this.#leaderReads.push({ from, id, ...requirements, isConfirmed: false });
   }
 
@@ -134,30 +140,31 @@ export class ReadRules {
    * read is checked at the leader.
    */
   #checkServed(to: NodeId, id: RequestId, readIndex: LogIndex): void {
-    const read = this.#take(to, id);
+    const read = this.#takeLeaderRead(to, id);
     if (read === null) return;
     requireRule(
       read.isConfirmed,
-      () => `${this.#node} served a read of ${to} before a quorum echoed round ${read.round}`,
+      () =>
+        `${this.#nodeId} served a read of ${to} before a quorum echoed round ${read.requiredRound}`,
     );
     requireRule(
-      readIndex >= read.commitIndex,
+      readIndex >= read.minReadIndex,
       () =>
-        `${this.#node} gave ${to} read index ${readIndex}, but had committed ${read.commitIndex} ` +
+        `${this.#nodeId} gave ${to} read index ${readIndex}, but had committed ${read.minReadIndex} ` +
         "at the time of the request",
     );
   }
 
   /** Removes and returns the oldest matching read that this server received as leader. */
-  #take(from: NodeId, id: RequestId): LeaderRead | null {
+  #takeLeaderRead(from: NodeId, id: RequestId): LeaderRead | null {
     const at = this.#leaderReads.findIndex((read) => read.from === from && read.id === id);
     return this.#leaderReads.splice(at, at < 0 ? 0 : 1)[0] ?? null;
   }
 
-  #ended(id: RequestId): void {
+  #completePendingRead(id: RequestId): void {
     requireRule(
       this.#pendingReads.delete(id),
-      () => `${this.#node} completed read ${id}, which is not pending`,
+      () => `${this.#nodeId} completed read ${id}, which is not pending`,
     );
   }
 }

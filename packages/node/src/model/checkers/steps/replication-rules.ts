@@ -56,9 +56,14 @@ export function expectedReply(
       ? Math.min(prevLogIndex, before.durableIndex)
       : prevLogIndex + entries.length;
   const noConflict = { conflictTerm: null, conflictIndexMax: 0 };
-  const bytes = entries.reduce((sum, entry) => sum + entrySizeBytes(entry), unappliedBytes);
-  const isBehind = bytes > UNAPPLIED_MAX_BYTES;
-  const backpressure = isBehind ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) } : {};
+  const unappliedBytesAfterAppend = entries.reduce(
+    (sum, entry) => sum + entrySizeBytes(entry),
+    unappliedBytes,
+  );
+  const isBehindInApplying = unappliedBytesAfterAppend > UNAPPLIED_MAX_BYTES;
+  const backpressure = isBehindInApplying
+    ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) }
+    : {};
   return {
     ...baseReply,
     ...noConflict,
@@ -81,8 +86,8 @@ export function truncationIndex(
 ): LogIndex | null {
   for (const { index, term } of entries) {
     if (index > before.lastLogIndex) return null;
-    const existing = termAt(index);
-    if (existing !== null && existing !== term) return index;
+    const existingTerm = termAt(index);
+    if (existingTerm !== null && existingTerm !== term) return index;
   }
   return null;
 }
@@ -95,10 +100,10 @@ export function checkAppendEntriesStep(step: Step, from: NodeId, request: Append
   checkLeaderContact(step, from);
   const { node, before, after } = step;
   const lastNewIndex = request.prevLogIndex + request.entries.length;
-  const committed = prevEntryMatches(step, request)
+  const impliedCommitIndex = prevEntryMatches(step, request)
     ? Math.min(request.leaderCommit, lastNewIndex)
     : 0;
-  const commitIndex = Math.max(before.commitIndex, committed);
+  const commitIndex = Math.max(before.commitIndex, impliedCommitIndex);
   requireRule(
     after.commitIndex === commitIndex,
     () =>
@@ -133,7 +138,7 @@ export function checkReplyStep(
   }
   const peer = peerOf(after, from);
   if (reply.success) {
-    if (isForCurrentLeader(before, reply)) checkStored(step, from, reply, termAt);
+    if (isForCurrentLeader(before, reply)) checkAcknowledgementHandled(step, from, reply, termAt);
     return;
   }
   if (peer === null) return;
@@ -148,8 +153,8 @@ export function checkReplyStep(
 /** Checks how a leader handles the reply to a snapshot chunk (Raft §7). */
 export function checkChunkReplyStep(step: Step, from: NodeId, reply: InstallSnapshotReply): void {
   const { currentTerm } = step.before;
-  const isForEarlierChunk = reply.term === currentTerm && reply.lastIncludedIndex === 0;
-  if (reply.term < currentTerm || isForEarlierChunk) checkReplyIgnored(step, from);
+  const isForChunkOfEarlierTerm = reply.term === currentTerm && reply.lastIncludedIndex === 0;
+  if (reply.term < currentTerm || isForChunkOfEarlierTerm) checkReplyIgnored(step, from);
 }
 
 /** A reply to a request from an earlier term does not count as contact with the follower (§6.2). */
@@ -196,13 +201,20 @@ function highestValidHint(
   termAt: TermAt,
 ): LogIndex {
   if (prevLogIndex > before.lastLogIndex) return before.lastLogIndex + 1;
-  let first = prevLogIndex;
-  while (first - 1 > before.commitIndex && termAt(first - 1) === referencedTerm) first--;
-  return first;
+  let hintIndex = prevLogIndex;
+  while (hintIndex - 1 > before.commitIndex && termAt(hintIndex - 1) === referencedTerm) {
+    hintIndex--;
+  }
+  return hintIndex;
 }
 
 /** A follower's acknowledgement immediately updates matchIndex and the commit index (Figure 2). */
-function checkStored(step: Step, from: NodeId, reply: AppendEntriesReply, termAt: TermAt): void {
+function checkAcknowledgementHandled(
+  step: Step,
+  from: NodeId,
+  reply: AppendEntriesReply,
+  termAt: TermAt,
+): void {
   const { node, before, after } = step;
   const peer = peerOf(after, from);
   requireRule(
@@ -210,8 +222,8 @@ function checkStored(step: Step, from: NodeId, reply: AppendEntriesReply, termAt
     () => `${node} ignored that ${from} has stored the log up to ${reply.matchIndex}`,
   );
   checkLeaderCommits(step, termAt, (id) => {
-    const known = peerOf(before, id)?.matchIndex ?? 0;
-    return id === from ? Math.max(known, reply.matchIndex) : known;
+    const matchIndexBefore = peerOf(before, id)?.matchIndex ?? 0;
+    return id === from ? Math.max(matchIndexBefore, reply.matchIndex) : matchIndexBefore;
   });
 }
 
@@ -254,9 +266,9 @@ function checkNextIndex(
   termAt: TermAt,
 ): void {
   if (nextIndex <= Math.max(1, conflictIndex) || nextIndex === matchIndex + 1) return;
-  const termBefore = termAt(nextIndex - 1);
+  const prevLogTerm = termAt(nextIndex - 1);
   requireRule(
-    conflictTerm !== null && termBefore !== null && termBefore <= conflictTerm,
+    conflictTerm !== null && prevLogTerm !== null && prevLogTerm <= conflictTerm,
     () => `${node} probes ${id} at ${nextIndex}, although its hint was ${conflictIndex}`,
   );
 }

@@ -40,7 +40,7 @@ export function expectedChunkReply(
  * The reply once a chunk is stored (Raft Figure 13, steps 3 to 5 and 8), or null if the leader has
  * changed. `nextOffset` is the offset of the next chunk, or null after the last chunk.
  */
-export function expectedStoredReply(
+export function expectedReplyAfterStoring(
   { before }: PendingStep,
   from: NodeId,
   message: InstallSnapshot,
@@ -73,26 +73,26 @@ type ChunkReply = Extract<ExpectedReply, { type: "InstallSnapshotReply" }>;
  */
 export class ExpectedChunks {
   readonly #node: string;
-  #expected: InstallSnapshot[] = [];
+  #chunksToStore: InstallSnapshot[] = [];
 
   constructor(node: string) {
     this.#node = node;
   }
 
   expect(message: InstallSnapshot): void {
-    this.#expected.push(message);
+    this.#chunksToStore.push(message);
   }
 
   outputTaken({ snapshotChunks }: Output): void {
     for (const { message } of snapshotChunks) {
       requireRule(
-        this.#expected.includes(message),
+        this.#chunksToStore.includes(message),
         () =>
           `${this.#node} stores a snapshot at ${message.lastIncludedIndex} that its log already ` +
           "covers",
       );
     }
-    if (this.#expected.length > 0) this.#expected = [];
+    if (this.#chunksToStore.length > 0) this.#chunksToStore = [];
   }
 }
 

@@ -29,7 +29,7 @@ import {
   checkSnapshotTakenStep,
   ExpectedChunks,
   expectedChunkReply,
-  expectedStoredReply,
+  expectedReplyAfterStoring,
   logCoversSnapshot,
 } from "./snapshot-rules.ts";
 import type { Step, PendingStep, StepInput, StepWorld, TermAt } from "./step.ts";
@@ -43,9 +43,9 @@ import {
   expectedPreVote,
   expectedVote,
 } from "./vote-rules.ts";
-import { TRAILING_MAX_BYTES } from "../../../raft/index.ts";
+import { TRAILING_ENTRIES_MAX_BYTES } from "../../../raft/index.ts";
 
-const OTHER: StepInput = { kind: "other" };
+const OTHER_INPUT: StepInput = { kind: "other" };
 const TICK: StepInput = { kind: "tick" };
 const PERSISTED: StepInput = { kind: "persisted" };
 
@@ -53,25 +53,25 @@ export interface StepMonitorOptions {
   readonly config: RaftConfig;
   readonly world: StepWorld;
   /** The read ids that this server has used, across restarts. */
-  readonly readIds: Set<RequestId>;
+  readonly usedReadIds: Set<RequestId>;
 }
 
 /**
  * Observes one Raft core from outside, and checks each step (the handling of one input) against an
  * independent implementation of Raft Figures 2 and 13 and §§5-9. The check needs a `RaftView` of
  * the state after the step. To avoid building an extra view, the check is deferred until the next
- * step begins, or until the caller passes a view to `observed`.
+ * step begins, or until the caller passes a view to `updateViewAndCheckStep`.
  */
 export class StepMonitor {
   world: StepWorld;
   readonly #core: RaftCore;
   readonly #termAt: TermAt;
   readonly #config: RaftConfig;
-  readonly #replies: ExpectedReplies;
-  readonly #chunks: ExpectedChunks;
-  readonly #reads: ReadRules;
-  readonly #retirement: RetirementRules;
-  readonly #transfer = new TransferRules();
+  readonly #expectedReplies: ExpectedReplies;
+  readonly #expectedChunks: ExpectedChunks;
+  readonly #readRules: ReadRules;
+  readonly #retirementRules: RetirementRules;
+  readonly #transferRules = new TransferRules();
   #view: RaftView;
   /** Whether `takeOutput`, which changes the core's state, has been called since `#view` was built. */
   #isViewStale = false;
@@ -83,16 +83,16 @@ export class StepMonitor {
   /** `withdraw()` was called, so this server must no longer campaign. */
   #isWithdrawn = false;
 
-  constructor(core: RaftCore, { config, world, readIds }: StepMonitorOptions) {
+  constructor(core: RaftCore, { config, world, usedReadIds }: StepMonitorOptions) {
     this.#core = core;
     this.#termAt = (index) => core.termAt(index);
     this.#config = config;
     this.world = world;
-    this.#chunks = new ExpectedChunks(config.nodeId);
-    this.#reads = new ReadRules(config.nodeId, readIds);
-    this.#retirement = new RetirementRules(config.nodeId);
+    this.#expectedChunks = new ExpectedChunks(config.nodeId);
+    this.#readRules = new ReadRules(config.nodeId, usedReadIds);
+    this.#retirementRules = new RetirementRules(config.nodeId);
     this.#view = core.view();
-    this.#replies = new ExpectedReplies(config.nodeId, this.#view.lastLogIndex);
+    this.#expectedReplies = new ExpectedReplies(config.nodeId, this.#view.lastLogIndex);
     this.#intercept();
   }
 
@@ -106,13 +106,13 @@ export class StepMonitor {
   }
 
   /** Supplies the core's current view. */
-  observed(view: RaftView): void {
+  updateViewAndCheckStep(view: RaftView): void {
     const pending = this.#pendingStep;
     const before = this.#view;
     this.#pendingStep = null;
     this.#view = view;
     this.#isViewStale = false;
-    this.#reads.viewChanged(before, view);
+    this.#readRules.viewChanged(before, view);
     if (pending !== null) this.#check({ ...pending, after: view });
   }
 
@@ -138,12 +138,12 @@ export class StepMonitor {
     const snapshotReceived = core.snapshotReceived.bind(core);
     return {
       tick: () => {
-        const { before } = this.#begin(TICK);
+        const { before } = this.#beginStep(TICK);
         if (before.role !== "leader") this.#leaderSilenceTicks += 1;
         tick();
       },
       receive: (from, message) => {
-        this.#received(from, message);
+        this.#beginMessageStep(from, message);
         try {
           receive(from, message);
         } catch (error) {
@@ -154,41 +154,42 @@ export class StepMonitor {
         }
       },
       peerDown: (peer) => {
-        this.#begin({ kind: "peerDown", peer });
+        this.#beginStep({ kind: "peerDown", peer });
         peerDown(peer);
       },
       peerDelayed: (peer) => {
-        const { before } = this.#begin(OTHER);
+        const { before } = this.#beginStep(OTHER_INPUT);
         const isFromLeader = before.role !== "leader" && before.leaderId === peer;
         const isLastTick = this.#leaderSilenceTicks === this.#config.electionTicks - 1;
         if (isFromLeader && isLastTick) this.#leaderSilenceTicks -= 1;
         peerDelayed(peer);
       },
       persisted: (sequence) => {
-        this.#begin(PERSISTED);
+        this.#beginStep(PERSISTED);
         persisted(sequence);
       },
       snapshotTaken: (index, keepsTrailing) => {
         // `checkSnapshotTakenStep` checks how many entries stay in the log after a snapshot. A byte
         // limit can reduce that number, so check only while the log is well below the limit.
-        const isLogSmall = core.bytesAfter(core.view().firstLogIndex) < TRAILING_MAX_BYTES / 2;
-        this.#begin(
-          keepsTrailing !== false && isLogSmall ? { kind: "snapshotTaken", index } : OTHER,
+        const isLogSmall =
+          core.bytesAfter(core.view().firstLogIndex) < TRAILING_ENTRIES_MAX_BYTES / 2;
+        this.#beginStep(
+          keepsTrailing !== false && isLogSmall ? { kind: "snapshotTaken", index } : OTHER_INPUT,
         );
         return snapshotTaken(index, keepsTrailing);
       },
       snapshotChunkStored: (chunk, nextOffset) => {
-        const pending = this.#begin(OTHER);
-        this.#expect(expectedStoredReply(pending, chunk.from, chunk.message, nextOffset));
+        const pending = this.#beginStep(OTHER_INPUT);
+        this.#expect(expectedReplyAfterStoring(pending, chunk.from, chunk.message, nextOffset));
         snapshotChunkStored(chunk, nextOffset);
       },
       snapshotReceived: (chunk) => {
         const { from, message } = chunk;
         const input = { kind: "snapshotReceived", message } as const;
-        const pending = this.#begin(input, message.lastIncludedIndex);
-        this.#expect(expectedStoredReply(pending, from, message, null));
+        const pending = this.#beginStep(input, message.lastIncludedIndex);
+        this.#expect(expectedReplyAfterStoring(pending, from, message, null));
         const isInstalled = snapshotReceived(chunk);
-        if (isInstalled) this.#replies.snapshotInstalled(message.lastIncludedIndex);
+        if (isInstalled) this.#expectedReplies.snapshotInstalled(message.lastIncludedIndex);
         return isInstalled;
       },
     };
@@ -204,7 +205,7 @@ export class StepMonitor {
     const expireTimer = core.expireTimer.bind(core);
     return {
       expireTimer: () => {
-        const { node, config } = this.#begin(OTHER);
+        const { node, config } = this.#beginStep(OTHER_INPUT);
         const result = expireTimer();
         requireRule(
           result !== "expired" || !config.leaseReads || !this.withholdsVote,
@@ -213,26 +214,26 @@ export class StepMonitor {
         return result;
       },
       withdraw: () => {
-        this.#begin(OTHER);
+        this.#beginStep(OTHER_INPUT);
         this.#isWithdrawn = true;
         withdraw();
       },
       propose: (data) => {
-        this.#begin(OTHER);
+        this.#beginStep(OTHER_INPUT);
         return propose(data);
       },
       changeMembers: (target, options) => {
-        this.#begin(OTHER);
+        this.#beginStep(OTHER_INPUT);
         return changeMembers(target, options);
       },
       transferLeadership: (target) => {
-        this.#begin(OTHER);
+        this.#beginStep(OTHER_INPUT);
         return transferLeadership(target);
       },
       readIndex: () => {
-        const { before } = this.#begin(OTHER);
+        const { before } = this.#beginStep(OTHER_INPUT);
         const id = readIndex();
-        this.#reads.localReadRequested(id, before);
+        this.#readRules.localReadRequested(id, before);
         return id;
       },
     };
@@ -257,8 +258,10 @@ export class StepMonitor {
     };
   }
 
-  #begin(input: StepInput, referencedIndex: number | null = null): PendingStep {
-    if (this.#pendingStep !== null || this.#isViewStale) this.observed(this.#core.view());
+  #beginStep(input: StepInput, referencedIndex: number | null = null): PendingStep {
+    if (this.#pendingStep !== null || this.#isViewStale) {
+      this.updateViewAndCheckStep(this.#core.view());
+    }
     this.#pendingStep = {
       node: this.#config.nodeId,
       config: this.#config,
@@ -271,23 +274,23 @@ export class StepMonitor {
   }
 
   #finishStep(): void {
-    if (this.#pendingStep !== null) this.observed(this.#core.view());
+    if (this.#pendingStep !== null) this.updateViewAndCheckStep(this.#core.view());
   }
 
-  #received(from: NodeId, message: RaftMessage): void {
-    const pending = this.#begin({ kind: "message", from, message }, indexReferencedBy(message));
+  #beginMessageStep(from: NodeId, message: RaftMessage): void {
+    const pending = this.#beginStep({ kind: "message", from, message }, indexReferencedBy(message));
     if (from === this.#config.nodeId) return;
-    this.#currentExpectedReply = this.#expectedReply(pending, from, message);
+    this.#currentExpectedReply = this.#predictReply(pending, from, message);
     if (message.type === "AppendEntries") this.#recordTruncation(pending, message);
     if (message.type === "ReadIndex") {
-      this.#reads.followerReadRequested(from, message, pending.before);
+      this.#readRules.followerReadRequested(from, message, pending.before);
     }
     this.#expect(this.#currentExpectedReply);
     const isFromLeader = message.type === "AppendEntries" || message.type === "InstallSnapshot";
     if (!isFromLeader || !followsSender(pending, from, message)) return;
     this.#leaderSilenceTicks = 0;
     if (message.type === "InstallSnapshot" && !logCoversSnapshot(pending, message)) {
-      this.#chunks.expect(message);
+      this.#expectedChunks.expect(message);
     }
   }
 
@@ -299,14 +302,14 @@ export class StepMonitor {
       return;
     }
     const index = truncationIndex(pending, request, this.#termAt);
-    if (index !== null) this.#replies.logTruncated(index);
+    if (index !== null) this.#expectedReplies.logTruncated(index);
   }
 
   #expect(reply: ExpectedReply | null): void {
-    if (reply !== null) this.#replies.expect(reply);
+    if (reply !== null) this.#expectedReplies.expect(reply);
   }
 
-  #expectedReply(pending: PendingStep, from: NodeId, message: RaftMessage): ExpectedReply | null {
+  #predictReply(pending: PendingStep, from: NodeId, message: RaftMessage): ExpectedReply | null {
     switch (message.type) {
       case "RequestVote":
         return expectedVote(pending, from, message, this.#leaderSilenceTicks);
@@ -327,17 +330,17 @@ export class StepMonitor {
   }
 
   #checkOutput(output: Output): void {
-    this.#replies.outputTaken(output);
-    this.#chunks.outputTaken(output);
-    this.#reads.outputTaken(output);
-    this.#retirement.outputTaken(output);
+    this.#expectedReplies.outputTaken(output);
+    this.#expectedChunks.outputTaken(output);
+    this.#readRules.outputTaken(output);
+    this.#retirementRules.outputTaken(output);
   }
 
   #check(step: Step): void {
     const { input } = step;
-    this.#retirement.stepped(step);
-    this.#reads.stepped(step);
-    this.#transfer.stepped(step);
+    this.#retirementRules.stepped(step);
+    this.#readRules.stepped(step);
+    this.#transferRules.stepped(step);
     checkElected(step, this.world);
     if (input.kind === "message") this.#checkMessage(step, input.from, input.message);
     else if (input.kind === "tick") this.#checkTick(step);

@@ -149,11 +149,11 @@ export function checkTick(
     return;
   }
   if (after.isStalled || before.voteFloor !== null) return;
-  const known = [
+  const knownConfigurations = [
     world.committedConfigurationAt(before.commitIndex),
     ...uncommittedConfigurations(),
   ];
-  if (!known.some((members) => isVoter(members, node))) return;
+  if (!knownConfigurations.some((members) => isVoter(members, node))) return;
   requireRule(
     after.role !== "follower",
     () => `the election timer of ${node} expired, but it did not campaign`,
@@ -181,10 +181,11 @@ function hasRecentLeader(
  */
 function isUpToDate(view: RaftView, request: PreVote | RequestVote): boolean {
   const { voteFloor, lastLogTerm, lastLogIndex } = view;
-  const isAtLeast = (term: number, index: number): boolean =>
+  const candidateLogReaches = (term: number, index: number): boolean =>
     request.lastLogTerm > term || (request.lastLogTerm === term && request.lastLogIndex >= index);
-  const meetsFloor = voteFloor === null || isAtLeast(voteFloor.term, voteFloor.index);
-  return meetsFloor && isAtLeast(lastLogTerm, lastLogIndex);
+  const reachesFormerLogEnd =
+    voteFloor === null || candidateLogReaches(voteFloor.term, voteFloor.index);
+  return reachesFormerLogEnd && candidateLogReaches(lastLogTerm, lastLogIndex);
 }
 
 function hasSameTimer(before: RaftView, after: RaftView, addedTicks = 0): boolean {

@@ -11,7 +11,7 @@ import {
   checkSnapshotTakenStep,
   ExpectedChunks,
   expectedChunkReply,
-  expectedStoredReply,
+  expectedReplyAfterStoring,
 } from "../../../../src/model/checkers/steps/snapshot-rules.ts";
 import type { Step } from "../../../../src/model/checkers/steps/step.ts";
 import { TransferRules } from "../../../../src/model/checkers/steps/transfer-rules.ts";
@@ -303,12 +303,12 @@ test("snapshot checker: expects a follower to acknowledge each chunk that it sto
   const answer = { type: "InstallSnapshotReply", to: "n2", term: 1, isRequired: true } as const;
   const of = { ...answer, lastIncludedIndex: 5, snapshotId: "s" };
   const followed = stepOf({ leaderId: "n2" });
-  const next = expectedStoredReply(followed, "n2", SNAPSHOT, 4);
+  const next = expectedReplyAfterStoring(followed, "n2", SNAPSHOT, 4);
   assert.deepEqual(next, { ...of, nextOffset: 4, installed: false });
-  const last = expectedStoredReply(followed, "n2", SNAPSHOT, null);
+  const last = expectedReplyAfterStoring(followed, "n2", SNAPSHOT, null);
   assert.deepEqual(last, { ...of, nextOffset: 10, installed: true });
   for (const view of [{}, { leaderId: "n2", currentTerm: 2 }]) {
-    assert.equal(expectedStoredReply(stepOf(view), "n2", SNAPSHOT, 4), null);
+    assert.equal(expectedReplyAfterStoring(stepOf(view), "n2", SNAPSHOT, 4), null);
   }
 });
 

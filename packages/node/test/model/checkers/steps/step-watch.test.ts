@@ -55,7 +55,7 @@ function coreArguments(): CoreArguments {
 }
 
 function watched(core: RaftCore): StepMonitor {
-  return new StepMonitor(core, { config: CONFIG, world: WORLD, readIds: new Set() });
+  return new StepMonitor(core, { config: CONFIG, world: WORLD, usedReadIds: new Set() });
 }
 
 function elect(core: RaftCore): void {
@@ -72,7 +72,7 @@ test("StepMonitor: reports no violation for a correct Raft core", () => {
   const watch = watched(core);
   elect(core);
   tickPastTimeout(core);
-  watch.observed(core.view());
+  watch.updateViewAndCheckStep(core.view());
 });
 
 test("StepMonitor: catches a vote refusal that contradicts Figure 2 (§5.2)", () => {
@@ -228,7 +228,7 @@ const SERVER_CONFIG: RaftConfig = {
 };
 
 function watchedServer({ core }: Pick<ServerUnderTest, "core">): StepMonitor {
-  return new StepMonitor(core, { config: SERVER_CONFIG, world: WORLD, readIds: new Set() });
+  return new StepMonitor(core, { config: SERVER_CONFIG, world: WORLD, usedReadIds: new Set() });
 }
 
 function assertRuleBroken(says: RegExp, act: () => void): void {
@@ -245,13 +245,13 @@ for (const { claim, says, server, input, wrong } of WRONG_STEPS) {
     const right = server();
     const rightWatch = watchedServer(right);
     input(right.core);
-    rightWatch.observed(right.core.view());
+    rightWatch.updateViewAndCheckStep(right.core.view());
 
     const { core } = server();
     const watch = watchedServer({ core });
     input(core);
     const view = core.view();
-    assertRuleBroken(says, () => watch.observed({ ...view, ...wrong(view) }));
+    assertRuleBroken(says, () => watch.updateViewAndCheckStep({ ...view, ...wrong(view) }));
   });
 }
 
@@ -261,9 +261,21 @@ test("StepMonitor: catches a removed leader that does not transfer leadership (D
   const view = server.core.view();
   const peers = [peerOf({ id: "n2" }), peerOf({ id: "n3" })];
   const configuration = configurationOf({ voters: ["n2", "n3"] });
-  watch.observed({ ...view, peers, commitIndex: 0, configuration, configurationIndex: 1 });
+  watch.updateViewAndCheckStep({
+    ...view,
+    peers,
+    commitIndex: 0,
+    configuration,
+    configurationIndex: 1,
+  });
   server.core.tick();
-  watch.observed({ ...view, role: "follower", peers: [], configuration, configurationIndex: 1 });
+  watch.updateViewAndCheckStep({
+    ...view,
+    role: "follower",
+    peers: [],
+    configuration,
+    configurationIndex: 1,
+  });
   assertRuleBroken(/^n1 is removed and leaves n2, n3 without a leader$/u, () => {
     server.core.takeOutput();
   });
@@ -273,7 +285,12 @@ test("StepMonitor: catches a read that is not aborted when leadership is lost (D
   const server = leading();
   const watch = watchedServer(server);
   server.core.readIndex();
-  watch.observed({ ...server.core.view(), role: "follower", leaderId: null, peers: [] });
+  watch.updateViewAndCheckStep({
+    ...server.core.view(),
+    role: "follower",
+    leaderId: null,
+    peers: [],
+  });
   assertRuleBroken(/^n1 did not abort read \d+ when its leader was lost$/u, () => {
     server.core.takeOutput();
   });
@@ -306,11 +323,11 @@ function confirmed(requestId: number): ReadIndexReply {
 test("StepMonitor: catches a leadership transfer that never times out (Diss. §3.10)", () => {
   const { core } = leading();
   const watch = watchedServer({ core });
-  watch.observed({ ...core.view(), transferTarget: "n2" });
+  watch.updateViewAndCheckStep({ ...core.view(), transferTarget: "n2" });
   assertRuleBroken(/^n1 has waited \d+ ticks for n2 to take over$/u, () => {
     for (let tick = 0; tick < SERVER_CONFIG.electionTicks; tick++) {
       core.tick();
-      watch.observed({ ...core.view(), role: "leader", transferTarget: "n2" });
+      watch.updateViewAndCheckStep({ ...core.view(), role: "leader", transferTarget: "n2" });
     }
   });
 });

@@ -13,7 +13,7 @@ import { catchUp } from "../catch-up.ts";
 export const invalidAuthManagementError = (): EtcdError =>
   etcdError(Code.invalidArgument, "invalid auth management");
 
-export const passwordNeedsTls = (): EtcdError =>
+export const passwordNeedsTlsError = (): EtcdError =>
   new EtcdError(
     Code.failedPrecondition,
     "quorate: passwords are accepted only over TLS: give the nodes a cluster key, and connect to https:// with --cacert",
@@ -35,9 +35,9 @@ export async function changeAccess(
 ): Promise<HeaderResponse> {
   const request = { type: "ChangeAccess", requestId: 0, changes } as const;
   await requireRoot(backend, call);
-  const nameError = checkNames(changes[0]);
+  const nameError = findNameError(changes[0]);
   if (nameError !== null) throw nameError;
-  if (carriesPassword(request) && !call.connection.isEncrypted) throw passwordNeedsTls();
+  if (carriesPassword(request) && !call.connection.isEncrypted) throw passwordNeedsTlsError();
   try {
     await backend.send(request, call);
   } catch (error) {
@@ -54,16 +54,16 @@ export async function changeAccess(
  * the name is empty. For other invalid names, the store rejects the addition with an error that
  * explains the naming rule.
  */
-function checkNames(change: AccessChange): EtcdError | null {
+function findNameError(change: AccessChange): EtcdError | null {
   if (change.kind === "addUser" || change.kind === "addRole") {
     const [kind, name] = "user" in change ? ["user", change.user] : ["role", change.role];
     return name === "" ? etcdError(Code.invalidArgument, `${kind} name is empty`) : null;
   }
-  if ("user" in change && !isAccessName(change.user)) return notFound("user");
-  return "role" in change && !isAccessName(change.role) ? notFound("role") : null;
+  if ("user" in change && !isAccessName(change.user)) return nameNotFoundError("user");
+  return "role" in change && !isAccessName(change.role) ? nameNotFoundError("role") : null;
 }
 
-export function notFound(kind: "user" | "role"): EtcdError {
+export function nameNotFoundError(kind: "user" | "role"): EtcdError {
   return etcdError(Code.failedPrecondition, `${kind} name not found`);
 }
 

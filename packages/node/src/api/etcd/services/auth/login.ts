@@ -6,10 +6,10 @@ import type { Caller } from "../../../../service/request-context.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, LOGIN_FAILED, RefusedError } from "../../errors.ts";
 import type { Handler, Handlers } from "../../rpc.ts";
-import { changeAccess, passwordNeedsTls, requireRoot } from "./changes.ts";
+import { changeAccess, passwordNeedsTlsError, requireRoot } from "./changes.ts";
 import { catchUp } from "../catch-up.ts";
 
-const READ_ACCESS = { type: "ReadAccess", requestId: 0 } as const;
+const READ_ACCESS_REQUEST = { type: "ReadAccess", requestId: 0 } as const;
 
 export function loginHandlers(
   backend: Backend,
@@ -17,7 +17,7 @@ export function loginHandlers(
   return {
     AuthEnable: async (_request, call) => {
       await requireRoot(backend, call);
-      const { isAuthEnabled, users } = await backend.send(READ_ACCESS, call);
+      const { isAuthEnabled, users } = await backend.send(READ_ACCESS_REQUEST, call);
       // Require a root user, as etcd does. Without one, an etcd client would lock itself out,
       // although an admin with the cluster key would still have access.
       const root = users.find(({ name }) => name === "root");
@@ -30,7 +30,7 @@ export function loginHandlers(
     AuthDisable: (_request, call) => changeAccess(backend, call, { kind: "disableAuth" }),
     AuthStatus: async (_request, call) => {
       try {
-        const { isAuthEnabled, accessRevision } = await backend.send(READ_ACCESS, call);
+        const { isAuthEnabled, accessRevision } = await backend.send(READ_ACCESS_REQUEST, call);
         return { header: backend.header(), enabled: isAuthEnabled, authRevision: accessRevision };
       } catch (error) {
         // Tell an unauthenticated caller that authentication is enabled. That leaks nothing,
@@ -56,7 +56,7 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
     const request = { type: "Authenticate", requestId: 0, user, password } as const;
     const { address, isEncrypted } = connection;
     const anonymous = access.identify({ name: "etcd", address, isEncrypted }, null);
-    const refusal = access.policy.judge(request, anonymous);
+    const refusal = access.policy.authorize(request, anonymous);
     if (refusal !== null && refusal !== PASSWORD_NEEDS_TLS) {
       throw new RefusedError(service.refuse(0, access.deny(request.type, anonymous, refusal)));
     }
@@ -65,7 +65,7 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
     if (!access.policy.isAuthEnabled) {
       throw etcdError(Code.failedPrecondition, "authentication is not enabled");
     }
-    if (refusal !== null) throw passwordNeedsTls();
+    if (refusal !== null) throw passwordNeedsTlsError();
     const result = await new Promise<Caller | Refusal>((resolve) => {
       access.logIn(request, anonymous, resolve);
     });

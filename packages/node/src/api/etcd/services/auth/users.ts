@@ -6,9 +6,14 @@ import { isBuiltIn } from "../../../../kv/access/access-changes.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError } from "../../errors.ts";
 import type { Handlers } from "../../rpc.ts";
-import { changeAccess, invalidAuthManagementError, notFound, requireRoot } from "./changes.ts";
+import {
+  changeAccess,
+  invalidAuthManagementError,
+  nameNotFoundError,
+  requireRoot,
+} from "./changes.ts";
 
-const READ_ACCESS = { type: "ReadAccess", requestId: 0 } as const;
+const READ_ACCESS_REQUEST = { type: "ReadAccess", requestId: 0 } as const;
 
 /** Indexed by the permission type's number in etcd's API. */
 const PERMISSION_TYPES: readonly PermissionType[] = ["read", "write", "readwrite"];
@@ -36,7 +41,7 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
     },
     UserDelete: async ({ name: user }, call) => {
       const [deletion, ...relatedChanges] = userDeletion(
-        await backend.send(READ_ACCESS, call),
+        await backend.send(READ_ACCESS_REQUEST, call),
         user,
       );
       return await changeAccess(backend, call, deletion, ...relatedChanges);
@@ -46,15 +51,15 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
     UserRevokeRole: ({ name: user, role }, call) =>
       changeAccess(backend, call, { kind: "revokeRole", user, role }),
     UserGet: async ({ name }, call) => {
-      const { users } = await backend.send(READ_ACCESS, call);
+      const { users } = await backend.send(READ_ACCESS_REQUEST, call);
       const user = users.find((candidate) => candidate.name === name);
       if (user !== undefined) return { header: backend.header(), roles: user.roles };
       await requireRoot(backend, call);
-      throw notFound("user");
+      throw nameNotFoundError("user");
     },
     UserList: async (_request, call) => {
       await requireRoot(backend, call);
-      const { users } = await backend.send(READ_ACCESS, call);
+      const { users } = await backend.send(READ_ACCESS_REQUEST, call);
       return { header: backend.header(), users: users.map(({ name }) => name) };
     },
   };
@@ -87,11 +92,11 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
       return changeAccess(backend, call, { kind: "revokePermission", role: request.role, range });
     },
     RoleGet: async ({ role: name }, call) => {
-      const { users, roles } = await backend.send(READ_ACCESS, call);
+      const { users, roles } = await backend.send(READ_ACCESS_REQUEST, call);
       const role = roles.find((candidate) => candidate.name === name);
       if (role === undefined && !users.some((user) => user.roles.includes(name))) {
         await requireRoot(backend, call);
-        if (!isBuiltIn(name)) throw notFound("role");
+        if (!isBuiltIn(name)) throw nameNotFoundError("role");
       }
       const perm = role?.permissions.map(({ type, key, rangeEnd }) => ({
         permType: PERMISSION_TYPES.indexOf(type),
@@ -102,7 +107,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
     },
     RoleList: async (_request, call) => {
       await requireRoot(backend, call);
-      const { users, roles } = await backend.send(READ_ACCESS, call);
+      const { users, roles } = await backend.send(READ_ACCESS_REQUEST, call);
       // A built-in role is listed once somebody has it.
       const names = new Set([
         ...roles.map(({ name }) => name),
@@ -127,6 +132,6 @@ function requirePlainPassword(request: {
  * empty start key for the range of all keys.
  */
 function normalizeRange({ key, rangeEnd }: KeyRange): KeyRange {
-  const first = key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;
-  return withLegalBounds({ key: first, rangeEnd });
+  const startKey = key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;
+  return withLegalBounds({ key: startKey, rangeEnd });
 }

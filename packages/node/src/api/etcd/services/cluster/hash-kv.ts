@@ -3,7 +3,7 @@ import type { KeyRange, RangeReply } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { ALL_KEYS } from "../../../../kv/access/range-set.ts";
 import type { Backend } from "../../backend.ts";
-import { RefusedError, timedOut } from "../../errors.ts";
+import { RefusedError, timedOutError } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import { WHOLE_RANGE } from "../kv/range-reads.ts";
 import { viewLostError, withHeldView } from "../kv/held-view.ts";
@@ -41,7 +41,7 @@ export function hashKeys(
     };
     for (let rest: KeyRange | null = ALL_KEYS; rest !== null; rest = hashPart(rest)) {
       await steps.awaitTurn(call.connection);
-      if (call.isEnded) throw timedOut();
+      if (call.isEnded) throw timedOutError();
       if (view.loss !== null) throw viewLostError();
     }
     const hashRevision = view.oldestRevision;

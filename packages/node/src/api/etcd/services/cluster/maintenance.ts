@@ -12,7 +12,7 @@ import { ETCD_MINOR_VERSION, ETCD_VERSION } from "../../version.ts";
 import { catchUp } from "../catch-up.ts";
 import { WHOLE_RANGE } from "../kv/range-reads.ts";
 import type { StepQueue } from "../kv/step-queue.ts";
-import { memberWithId, readStatus } from "./members.ts";
+import { memberWithEtcdId, readStatus } from "./members.ts";
 import { hashKeys } from "./hash-kv.ts";
 
 /**
@@ -22,7 +22,7 @@ import { hashKeys } from "./hash-kv.ts";
  */
 const OPERATOR_REQUEST = { type: "MoveLeader", requestId: 0, target: null } as const;
 const MONITOR_REQUEST = { type: "Measure", requestId: 0, durationMs: 0 } as const;
-const READ_ALL = {
+const READ_ALL_KEYS_REQUEST = {
   type: "Range",
   requestId: 0,
   consistency: "stale",
@@ -43,7 +43,7 @@ type MaintenanceMethod =
 
 export function maintenanceHandlers(
   backend: Backend,
-  steps: StepQueue,
+  stepQueue: StepQueue,
 ): Handlers<MaintenanceMethod> {
   return {
     Status: async (_request, call) => {
@@ -66,36 +66,36 @@ export function maintenanceHandlers(
         downgradeInfo: {},
       };
     },
-    Alarm: alarm(backend),
+    Alarm: alarmHandler(backend),
     // A no-op: compaction already frees the memory, and the log is truncated at each snapshot.
     Defragment: async (_request, call) => {
       await backend.senderOf(call).authorize(OPERATOR_REQUEST);
       return {};
     },
-    Downgrade: downgrade(backend),
+    Downgrade: downgradeHandler(backend),
     // Hashes only the key-value data. The rest of the state includes the cluster's clock and the
     // client sessions, which change even when no key does.
     Hash: async (_request, call) => {
       await backend.senderOf(call).authorize(MONITOR_REQUEST);
       if (backend.parts.store.revision < backend.revision) await catchUp(backend);
-      const { header, hash } = await hashKeys(backend, steps, 0, call);
+      const { header, hash } = await hashKeys(backend, stepQueue, 0, call);
       return { header, hash };
     },
     HashKV: async ({ revision }, call) => {
       // This read's result is unused. The read checks that the caller may read all keys, and waits
       // until the store has the writes that this node has acknowledged.
       await backend.send(
-        { ...READ_ALL, limit: 1, keysOnly: true, minRevision: backend.revision },
+        { ...READ_ALL_KEYS_REQUEST, limit: 1, keysOnly: true, minRevision: backend.revision },
         call,
       );
-      return await hashKeys(backend, steps, revision, call);
+      return await hashKeys(backend, stepQueue, revision, call);
     },
-    Snapshot: snapshot(backend),
+    Snapshot: snapshotHandler(backend),
     MoveLeader: async ({ targetId }, call) => {
       await backend.senderOf(call).authorize(OPERATOR_REQUEST);
       await catchUp(backend);
       const status = await readStatus(backend, call);
-      const target = memberWithId(status, targetId);
+      const target = memberWithEtcdId(status, targetId);
       if (target?.voter !== true) throw etcdError(Code.failedPrecondition, "bad leader transferee");
       if (target.id !== status.leaderId) {
         await backend.send({ ...OPERATOR_REQUEST, target: target.id }, call);
@@ -110,7 +110,7 @@ export function maintenanceHandlers(
  * Refuses every downgrade, and treats a cancellation as a no-op. The etcd version that Quorate
  * reports describes only its API. No data format depends on it, so there is nothing to downgrade.
  */
-function downgrade(backend: Backend): Handler<"Downgrade"> {
+function downgradeHandler(backend: Backend): Handler<"Downgrade"> {
   return async ({ action, version }, call) => {
     await backend.senderOf(call).authorize(OPERATOR_REQUEST);
     if (action === DowngradeAction.CANCEL) {
@@ -124,7 +124,7 @@ function downgrade(backend: Backend): Handler<"Downgrade"> {
 }
 
 /** An alarm is a condition of this node, and not a stored flag: it lasts exactly as long as its cause. */
-function alarm(backend: Backend): Handler<"Alarm"> {
+function alarmHandler(backend: Backend): Handler<"Alarm"> {
   return async (request, call) => {
     if (request.action !== AlarmAction.GET) {
       await backend.senderOf(call).authorize(OPERATOR_REQUEST);
@@ -164,18 +164,23 @@ function alarmText({ memberId, alarm: type }: AlarmMember): string {
  * Streams a backup in Quorate's format. It is padded, because `etcdctl snapshot save` accepts only
  * files of certain sizes.
  */
-function snapshot(backend: Backend): Handler<"Snapshot"> {
+function snapshotHandler(backend: Backend): Handler<"Snapshot"> {
   const { service, clock } = backend.parts;
   return async (_request, call, responses) => {
     // Resolve the user once, so that the stream continues after the call's token expires.
     const sender = backend.senderOf(call);
-    const open = { type: "OpenBackup", requestId: 0, isStale: false, omitsHistory: true } as const;
-    const { handle, estimatedBytes } = await sender.send(open, call);
+    const openRequest = {
+      type: "OpenBackup",
+      requestId: 0,
+      isStale: false,
+      omitsHistory: true,
+    } as const;
+    const { handle, estimatedBytes } = await sender.send(openRequest, call);
     const version = ETCD_MINOR_VERSION;
     const padder = new BackupPadder();
-    let wake = (): void => undefined;
-    responses.onDrain(() => wake());
-    call.onEnd(() => wake());
+    let resumeSending = (): void => undefined;
+    responses.onDrain(() => resumeSending());
+    call.onEnd(() => resumeSending());
     try {
       for (let sentBytes = 0; !call.isEnded;) {
         const { data, isLast } = await sender.send(
@@ -191,14 +196,14 @@ function snapshot(backend: Backend): Handler<"Snapshot"> {
         if (isLast) break;
         await new Promise<void>((resolve) => {
           if (responses.isWritable || call.isEnded) clock.soon(resolve);
-          else wake = resolve;
+          else resumeSending = resolve;
         });
       }
       responses.send({ header: backend.header(), blob: padder.finish(), version });
     } finally {
       // An etcd client never confirms that it has stored the file.
-      const close = { type: "CloseBackup", requestId: 0, handle, isSaved: false } as const;
-      service.handle(close, sender.context, () => undefined);
+      const closeRequest = { type: "CloseBackup", requestId: 0, handle, isSaved: false } as const;
+      service.handle(closeRequest, sender.context, () => undefined);
     }
   };
 }

@@ -16,7 +16,7 @@ import { etcdIdOf } from "../../ids.ts";
 import type { Call, Handlers } from "../../rpc.ts";
 import { catchUp } from "../catch-up.ts";
 
-const STATUS = { type: "Status", requestId: 0 } as const;
+const STATUS_REQUEST = { type: "Status", requestId: 0 } as const;
 const PEER_URL = /^https?:\/\/(?:(?<name>[^@/]+)@)?(?<address>[^@/]+)\/?$/u;
 /**
  * The maximum length of a member's address in the native protocol, which forwards and replicates
@@ -38,7 +38,7 @@ export function clusterHandlers(
       };
     },
     MemberAdd: async ({ peerUrls, isLearner: asLearner }, call) => {
-      const statusBefore = await statusBeforeChange(backend, call);
+      const statusBefore = await authorizeChangeAndReadStatus(backend, call);
       const { name: id, address } = parsePeerUrls(peerUrls);
       if (statusBefore.members.some((existing) => existing.address === address)) {
         throw etcdError(Code.failedPrecondition, "Peer URLs already exists");
@@ -52,7 +52,7 @@ export function clusterHandlers(
       return { header: headerWithoutRevision(backend), member, members };
     },
     MemberRemove: async ({ id: etcdId }, call) => {
-      const statusBefore = await statusBeforeChange(backend, call);
+      const statusBefore = await authorizeChangeAndReadStatus(backend, call);
       const id = requireMember(statusBefore, etcdId);
       const members = await changeMembers(backend, call, { kind: "remove", id });
       // Filter the member out: a removed voter stays in the configuration until joint consensus has
@@ -63,13 +63,13 @@ export function clusterHandlers(
       };
     },
     MemberUpdate: async ({ id: etcdId, peerUrls }, call) => {
-      const id = requireMember(await statusBeforeChange(backend, call), etcdId);
+      const id = requireMember(await authorizeChangeAndReadStatus(backend, call), etcdId);
       const { address } = parsePeerUrls(peerUrls);
       const members = await changeMembers(backend, call, { kind: "updateAddress", id, address });
       return { header: headerWithoutRevision(backend), members };
     },
     MemberPromote: async ({ id: etcdId }, call) => {
-      const statusBefore = await statusBeforeChange(backend, call);
+      const statusBefore = await authorizeChangeAndReadStatus(backend, call);
       const id = requireMember(statusBefore, etcdId);
       if (statusBefore.members.some((member) => member.id === id && member.voter)) {
         throw etcdError(Code.failedPrecondition, "can only promote a learner member");
@@ -87,10 +87,10 @@ function headerWithoutRevision(backend: Backend): ResponseHeader {
 
 /** This node's status, as far as the caller may see it. */
 export async function readStatus(backend: Backend, call: Call): Promise<NodeStatus> {
-  return (await backend.send(STATUS, call)).status;
+  return (await backend.send(STATUS_REQUEST, call)).status;
 }
 
-export function memberWithId(
+export function memberWithEtcdId(
   { clusterId, members }: NodeStatus,
   etcdId: HexId,
 ): MemberStatus | undefined {
@@ -98,7 +98,7 @@ export function memberWithId(
 }
 
 function requireMember(status: NodeStatus, etcdId: HexId): NodeId {
-  const member = memberWithId(status, etcdId);
+  const member = memberWithEtcdId(status, etcdId);
   if (member === undefined) throw etcdError(Code.notFound, "member not found");
   return member.id;
 }
@@ -108,8 +108,10 @@ function requireMember(status: NodeStatus, etcdId: HexId): NodeId {
  * waits for the node to apply all committed entries, so the status is current unless there is no
  * leader.
  */
-async function statusBeforeChange(backend: Backend, call: Call): Promise<NodeStatus> {
-  await backend.senderOf(call).authorize(requestFor({ kind: "remove", id: backend.parts.nodeId }));
+async function authorizeChangeAndReadStatus(backend: Backend, call: Call): Promise<NodeStatus> {
+  await backend
+    .senderOf(call)
+    .authorize(changeMembersRequest({ kind: "remove", id: backend.parts.nodeId }));
   await catchUp(backend);
   return await readStatus(backend, call);
 }
@@ -124,7 +126,7 @@ async function changeMembers(
   // that issued it.
   const sender = backend.senderOf(call);
   try {
-    await sender.send(requestFor(membersChange), call);
+    await sender.send(changeMembersRequest(membersChange), call);
   } catch (error) {
     // Do not report `quorumAtRisk` as `Unavailable`: clients would retry, but the condition lasts
     // until somebody starts a node.
@@ -132,10 +134,10 @@ async function changeMembers(
     throw new EtcdError(Code.failedPrecondition, `quorate: ${error.refusal.message}`);
   }
   await catchUp(backend);
-  return listMembers((await sender.send(STATUS, call)).status);
+  return listMembers((await sender.send(STATUS_REQUEST, call)).status);
 }
 
-function requestFor(membersChange: MembersChange): ChangeMembersRequest {
+function changeMembersRequest(membersChange: MembersChange): ChangeMembersRequest {
   const defaults = { expectedConfigurationIndex: null, force: false, dryRun: false };
   return { type: "ChangeMembers", requestId: 0, change: membersChange, ...defaults };
 }

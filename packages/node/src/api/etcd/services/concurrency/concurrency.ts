@@ -9,7 +9,7 @@ import { ReplyScheduler } from "../../../shared/reply-scheduler.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call, Handlers, ResponseStream } from "../../rpc.ts";
 import { EventMemory, estimateEncodedBytes } from "../../watch/event-memory.ts";
-import { checkSize, deleteRange } from "../kv/kv.ts";
+import { checkRequestSize, deleteRange } from "../kv/kv.ts";
 import type { RangeReads } from "../kv/range-reads.ts";
 import type { KeyChanges } from "./key-changes.ts";
 import { deleteOperation, putOperation, LockQueue } from "./lock-queue.ts";
@@ -22,15 +22,29 @@ const EMPTY = new Uint8Array(0);
  */
 const RESPONSE_OVERHEAD_BYTES = 4096;
 
-type Methods = "Lock" | "Unlock" | "Campaign" | "Proclaim" | "Leader" | "Observe" | "Resign";
+type ConcurrencyMethod =
+  | "Lock"
+  | "Unlock"
+  | "Campaign"
+  | "Proclaim"
+  | "Leader"
+  | "Observe"
+  | "Resign";
 
-export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handlers<Methods> {
+export function concurrencyHandlers(
+  backend: Backend,
+  reads: RangeReads,
+): Handlers<ConcurrencyMethod> {
   const openQueue = (name: Uint8Array, call: Call): LockQueue =>
     new LockQueue(backend, reads, name, call);
   const scheduler = new ReplyScheduler(backend.parts.clock);
-  const runIfLeader = (leader: etcd.LeaderKey, step: Operation, call: Call): Promise<TxnReply> => {
+  const runIfLeader = (
+    leader: etcd.LeaderKey,
+    operation: Operation,
+    call: Call,
+  ): Promise<TxnReply> => {
     const condition = { key: leader.key, target: "create", operand: leader.rev } as const;
-    return openQueue(leader.name, call).ifRevision(condition, step);
+    return openQueue(leader.name, call).runIfRevisionMatches(condition, operation);
   };
   return {
     Lock: withEtcdErrorCodes(async ({ name, lease }: etcd.LockRequest, call) => {
@@ -84,7 +98,7 @@ function withEtcdErrorCodes<Request, Response>(
   const droppedCodes = new Set<number>([Code.notFound, Code.invalidArgument]);
   return async (request, call) => {
     try {
-      checkSize(call);
+      checkRequestSize(call);
       return await handler(request, call);
     } catch (error) {
       if (!(error instanceof EtcdError) || !droppedCodes.has(error.code)) throw error;
@@ -98,7 +112,7 @@ function requireLeaderKey({ leader }: etcd.ResignRequest): etcd.LeaderKey {
   return leader;
 }
 
-type Send = (kv: KeyRecord, revision: number) => Promise<void>;
+type SendLeaderRecord = (kv: KeyRecord, revision: number) => Promise<void>;
 
 /**
  * Creates the function that sends leader records to one observer. Thousands of observers may need
@@ -108,11 +122,11 @@ function createSender(
   responses: ResponseStream<etcd.LeaderResponse>,
   call: Call,
   { backend, scheduler }: { readonly backend: Backend; readonly scheduler: ReplyScheduler },
-): Send {
-  let pending: { kv: KeyRecord; revision: number; resolve: () => void } | null = null;
-  const wake = (): void => scheduler.add(source);
-  const memory = new EventMemory(call.account, backend.parts.clock, wake);
-  const hasMemory = (bytes: number): boolean => {
+): SendLeaderRecord {
+  let pendingRecord: { kv: KeyRecord; revision: number; resolve: () => void } | null = null;
+  const scheduleSend = (): void => scheduler.add(source);
+  const memory = new EventMemory(call.account, backend.parts.clock, scheduleSend);
+  const requestMemoryOrEndStream = (bytes: number): boolean => {
     if (memory.canHold(bytes)) return true;
     const shortfall = memory.wait(bytes)?.shortfall;
     if (shortfall === undefined) return false;
@@ -121,28 +135,31 @@ function createSender(
   };
   const source = {
     sendNext(): number {
-      if (pending === null) return 0;
-      const { kv, revision, resolve } = pending;
+      if (pendingRecord === null) return 0;
+      const { kv, revision, resolve } = pendingRecord;
       const bytes = kv.key.length + kv.value.length;
-      if (!call.isEnded && !(responses.isWritable && hasMemory(estimateEncodedBytes(bytes)))) {
+      if (
+        !call.isEnded &&
+        !(responses.isWritable && requestMemoryOrEndStream(estimateEncodedBytes(bytes)))
+      ) {
         return 0;
       }
-      pending = null;
+      pendingRecord = null;
       memory.hold(0);
       responses.send({ header: backend.header(revision), kv });
       resolve();
       return RESPONSE_OVERHEAD_BYTES + bytes;
     },
   };
-  responses.onDrain(wake);
+  responses.onDrain(scheduleSend);
   call.onEnd(() => {
     memory.hold(0);
-    wake();
+    scheduleSend();
   });
   return (kv, revision) =>
     new Promise((resolve) => {
-      pending = { kv, revision, resolve };
-      wake();
+      pendingRecord = { kv, revision, resolve };
+      scheduleSend();
     });
 }
 
@@ -150,9 +167,9 @@ function createSender(
  * Streams an election's leader to an observer until the call ends. Sends the current leader's
  * record, and another whenever the leader calls Proclaim or a new leader is elected.
  */
-async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<void> {
+async function observe(queue: LockQueue, call: Call, sendRecord: SendLeaderRecord): Promise<void> {
   let lastSent: KeyRecord | null = null;
-  const send: Send = async (kv, revision) => {
+  const sendIfChanged: SendLeaderRecord = async (kv, revision) => {
     if (kv.modRevision === lastSent?.modRevision && Buffer.compare(kv.key, lastSent.key) === 0) {
       return;
     }
@@ -161,14 +178,14 @@ async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<
   };
   while (!call.isEnded) {
     const { revision, kvs } = await queue.readOldest();
-    if (kvs[0] !== undefined) await send(kvs[0], revision);
+    if (kvs[0] !== undefined) await sendIfChanged(kvs[0], revision);
     const key = kvs[0]?.key;
     const changes = queue.watchChanges(
       [key === undefined ? queue.range : { key, rangeEnd: EMPTY }],
       revision,
       false,
     );
-    await followLeader(changes, key, send).finally(() => changes.close());
+    await followLeader(changes, key, sendIfChanged).finally(() => changes.close());
   }
 }
 
@@ -180,7 +197,7 @@ async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<
 async function followLeader(
   changes: KeyChanges,
   leaderKey: Uint8Array | undefined,
-  send: Send,
+  send: SendLeaderRecord,
 ): Promise<void> {
   let key = leaderKey;
   for (let events = await changes.next(); events !== null; events = await changes.next()) {

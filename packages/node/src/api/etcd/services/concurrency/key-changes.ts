@@ -1,7 +1,7 @@
 import type { KeyRange, WatchEvent } from "@quorate/wire";
 import type { RevocableWatch } from "../../../../service/node-service.ts";
 import type { Refusal } from "../../../../service/refusal.ts";
-import { RefusedError, timedOut } from "../../errors.ts";
+import { RefusedError, timedOutError } from "../../errors.ts";
 import type { NodeParts } from "../../node-parts.ts";
 import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
@@ -32,8 +32,15 @@ export class KeyChanges {
     this.#options = options;
     for (const { key, rangeEnd } of ranges) {
       const filters = { prevKv: false, noPut: onlyDeletes, noDelete: false };
-      const from = { startRevision: afterRevision + 1, minRevision: 0 };
-      const request = { type: "Watch", requestId: 1, key, rangeEnd, ...filters, ...from } as const;
+      const startPosition = { startRevision: afterRevision + 1, minRevision: 0 };
+      const request = {
+        type: "Watch",
+        requestId: 1,
+        key,
+        rangeEnd,
+        ...filters,
+        ...startPosition,
+      } as const;
       const watch = parts.service.watch(request, sender.context, { ready: this.#notify });
       if ("code" in watch) this.#refusal ??= watch;
       else this.#watches.push(watch);
@@ -58,8 +65,8 @@ export class KeyChanges {
       // iteration of this loop, and other work must be able to run in between.
       await new Promise<void>((resolve) => parts.clock.soon(resolve));
       this.#wasNotified = false;
-      if (call.isEnded) throw timedOut();
-      const events = this.#pull();
+      if (call.isEnded) throw timedOutError();
+      const events = this.#pullEvents();
       if (this.#refusal?.code === "compacted") return null;
       if (this.#refusal !== null) {
         throw new RefusedError(parts.service.refuse(1, this.#refusal), sender.context.caller);
@@ -74,7 +81,7 @@ export class KeyChanges {
     this.#stopListening();
   }
 
-  #pull(): WatchEvent[] {
+  #pullEvents(): WatchEvent[] {
     return this.#watches.flatMap((watch) => {
       const message = this.#refusal === null ? watch.next() : null;
       if (message === null || "type" in message) return message?.events ?? [];

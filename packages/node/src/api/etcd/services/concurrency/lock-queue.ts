@@ -12,7 +12,7 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseNumber } from "../../../../kv/primitives/lease-id.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call } from "../../rpc.ts";
-import { DETACHED, type CallDeadline } from "../../sending/retries.ts";
+import { NO_DEADLINE_OR_CANCEL, type CallDeadline } from "../../sending/retry-policy.ts";
 import type { Sender } from "../../sending/sender.ts";
 import { type RangeReads, type RangeResult, WHOLE_RANGE } from "../kv/range-reads.ts";
 import { grant } from "../lease.ts";
@@ -24,7 +24,7 @@ import { KeyChanges } from "./key-changes.ts";
  */
 const DEFAULT_TTL_S = 60;
 /** As a range end, an empty array selects only the start key. */
-const ONE_KEY = new Uint8Array(0);
+const SINGLE_KEY_RANGE_END = new Uint8Array(0);
 const SLASH = 0x2f;
 
 /** A contender's place in the lock's queue: the key that it wrote, and that key's revisions. */
@@ -69,9 +69,9 @@ export class LockQueue {
    */
   async acquire(lease: LeaseId | null, value: Uint8Array): Promise<Ticket & { revision: number }> {
     const call = this.#call;
-    const id =
+    const leaseId =
       lease ?? (await grant(this.#backend, { id: null, ttl: DEFAULT_TTL_S }, call)).leaseId;
-    const ticket = await this.#join(id, value);
+    const ticket = await this.#join(leaseId, value);
     // On failure, do not delete a key that existed before this call: it may be a lock that the
     // client holds.
     let deletesKeyOnFailure = ticket.isNew;
@@ -107,12 +107,12 @@ export class LockQueue {
   }
 
   /** Runs `operation` if `key` has this revision. */
-  ifRevision(
+  runIfRevisionMatches(
     { key, target, operand }: { key: Uint8Array; target: "create" | "mod"; operand: number },
     operation: Operation,
     call: CallDeadline = this.#call,
   ): Promise<TxnReply> {
-    const range = withLegalBounds({ key, rangeEnd: ONE_KEY });
+    const range = withLegalBounds({ key, rangeEnd: SINGLE_KEY_RANGE_END });
     const compare = { ...range, result: "equal", target, operand } as const;
     return this.#transact([compare], operation, call);
   }
@@ -132,13 +132,18 @@ export class LockQueue {
     }
     const put = { ...putOperation(key, value, lease), prevKv: true };
     const call = this.#call;
-    const createRevisionCompare = { key, rangeEnd: ONE_KEY, target: "create", operand: 0 } as const;
+    const createRevisionCompare = {
+      key,
+      rangeEnd: SINGLE_KEY_RANGE_END,
+      target: "create",
+      operand: 0,
+    } as const;
     // The transaction that creates the key is retried until its outcome is known, even after the
     // call ends. Otherwise we could not tell whether there is a key to withdraw. A retry may be
     // applied late, but only if the key does not exist, so it cannot overwrite a value that the
     // client has since set with Proclaim.
     const untilOutcomeKnown: CallDeadline = {
-      ...DETACHED,
+      ...NO_DEADLINE_OR_CANCEL,
       needsOutcome: true,
       onEnd: (listener) => call.onEnd(listener),
       get isEnded() {
@@ -186,7 +191,7 @@ export class LockQueue {
       this.#call.noteWaiting();
       const ranges = [predecessor.key, key].map((watchedKey) => ({
         key: watchedKey,
-        rangeEnd: ONE_KEY,
+        rangeEnd: SINGLE_KEY_RANGE_END,
       }));
       const deletes = this.watchChanges(ranges, revision, true);
       await deletes.next().finally(() => deletes.close());
@@ -210,7 +215,7 @@ export class LockQueue {
   async #withdraw({ key, modRevision }: Ticket): Promise<void> {
     try {
       const condition = { key, target: "mod", operand: modRevision } as const;
-      await this.ifRevision(condition, deleteOperation(key), DETACHED);
+      await this.runIfRevisionMatches(condition, deleteOperation(key), NO_DEADLINE_OR_CANCEL);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
     }
@@ -225,11 +230,11 @@ export class LockQueue {
     selection: Pick<RangeSelection, "sortOrder" | "limit"> & Partial<RangeSelection>,
   ): Promise<RangeResult> {
     const context = { sender: this.#sender, call: this.#call, isSerializable: false };
-    return this.#reads.read({ ...BY_AGE, ...this.range, ...selection }, context);
+    return this.#reads.read({ ...SORTED_BY_CREATE_REVISION, ...this.range, ...selection }, context);
   }
 }
 
-const BY_AGE = { ...WHOLE_RANGE, sortTarget: "create" } as const;
+const SORTED_BY_CREATE_REVISION = { ...WHOLE_RANGE, sortTarget: "create" } as const;
 
 export function putOperation(
   key: Uint8Array,
@@ -240,7 +245,11 @@ export function putOperation(
 }
 
 export function deleteOperation(key: Uint8Array): Operation {
-  return { kind: "deleteRange", ...withLegalBounds({ key, rangeEnd: ONE_KEY }), prevKv: false };
+  return {
+    kind: "deleteRange",
+    ...withLegalBounds({ key, rangeEnd: SINGLE_KEY_RANGE_END }),
+    prevKv: false,
+  };
 }
 
 function canceled(): EtcdError {

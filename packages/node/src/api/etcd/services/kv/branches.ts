@@ -1,7 +1,7 @@
 /* Evaluates the compares of a transaction that is served as a read. */
 import type { KeyRange, RangeSelection, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import { FREE_SCANS } from "../../../../kv/transaction/transaction-limits.ts";
+import { UNCHARGED_FULL_SCANS } from "../../../../kv/transaction/transaction-limits.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Steps } from "../../../../ports/work.ts";
 import { writesIn } from "../../../../kv/transaction/transaction-size.ts";
@@ -13,10 +13,10 @@ export interface Branch {
 }
 
 /**
- * The extra scan work that compares may do, beyond `FREE_SCANS` full scans of the store. On the
- * write path, a transaction gets an extra `LIMITS.rescannedKeys`. This file measures work with
- * `view.effort`, which counts more, because it includes deleted keys and seeks. The margin here is
- * therefore larger, to avoid giving up on a transaction that the write path would accept.
+ * The extra scan work that compares may do, beyond `UNCHARGED_FULL_SCANS` full scans of the store.
+ * On the write path, a transaction gets an extra `LIMITS.rescannedKeys`. This file measures work
+ * with `view.effort`, which counts more, because it includes deleted keys and seeks. The margin
+ * here is therefore larger, to avoid giving up on a transaction that the write path would accept.
  */
 const SCAN_WORK_MARGIN = 4 * LIMITS.rescannedKeys.value;
 
@@ -32,7 +32,7 @@ export function* chooseBranch(
   ranges: RangeSelection[],
   maxScanWork: number = onlyReads(transaction)
     ? Infinity
-    : FREE_SCANS * view.keyCount + SCAN_WORK_MARGIN,
+    : UNCHARGED_FULL_SCANS * view.keyCount + SCAN_WORK_MARGIN,
 ): Steps<Branch | null> {
   let succeeded = true;
   for (const compare of transaction.compare) {

@@ -33,7 +33,7 @@ export async function withHeldView<Result>(
  * `SEND_GRACE_MS`, the store may invalidate `view` to make space for writes. From then on, the
  * records that the reply has pinned count against the memory budget.
  */
-export async function whileSending<Result>(
+export async function withSendGracePeriod<Result>(
   { parts }: Backend,
   view: RangeView,
   send: () => Promise<Result>,

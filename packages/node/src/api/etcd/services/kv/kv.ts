@@ -14,7 +14,7 @@ import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
 import { hasReadOnlyBranch, onlyReads } from "./branches.ts";
-import { whileSending, withHeldView } from "./held-view.ts";
+import { withSendGracePeriod, withHeldView } from "./held-view.ts";
 import type { RangeReads } from "./range-reads.ts";
 import {
   translateDelete,
@@ -51,25 +51,25 @@ export function kvHandlers(
     Put: (request, call) => put(backend, request, call),
     DeleteRange: (request, call) =>
       request.prevKv
-        ? deleteWithRecords(backend, reads, request, call)
+        ? deleteWithPrevKvs(backend, reads, request, call)
         : deleteRange(backend, request, call),
     Txn: (request, call) => txn(backend, reads, request, call),
     Compact: (request, call) => compact(backend, request, call),
   };
 }
 
-export function checkSize({ requestBytes }: Call): void {
+export function checkRequestSize({ requestBytes }: Call): void {
   if (requestBytes > LIMITS.etcdWriteBytes.value) {
     throw etcdError(Code.invalidArgument, "request is too large");
   }
 }
 
-function transact(backend: Backend, transaction: Transaction, call: Call): Promise<TxnReply> {
-  checkSize(call);
+function sendTxn(backend: Backend, transaction: Transaction, call: Call): Promise<TxnReply> {
+  checkRequestSize(call);
   return backend.send({ type: "Txn", requestId: 1, session: null, transaction }, call);
 }
 
-function singleStepTxn(operation: Operation): Transaction {
+function singleOperationTxn(operation: Operation): Transaction {
   return { compare: [], success: [operation], failure: [] };
 }
 
@@ -81,7 +81,7 @@ async function put(
   const operation = translatePut(request);
   const { key, value, lease, prevKv, ignoreValue, ignoreLease } = operation;
   if (lease === null && !prevKv && !ignoreValue && !ignoreLease) {
-    checkSize(call);
+    checkRequestSize(call);
     const { revision } = await backend.send(
       { type: "Put", requestId: 1, key, value, ifRevision: null, session: null },
       call,
@@ -89,7 +89,7 @@ async function put(
     return { header: backend.header(revision) };
   }
   try {
-    const { revision, answer } = await transact(backend, singleStepTxn(operation), call);
+    const { revision, answer } = await sendTxn(backend, singleOperationTxn(operation), call);
     return {
       ...toEtcdResponses(answer, revision)[0]?.responsePut,
       header: backend.header(revision),
@@ -112,14 +112,14 @@ export async function deleteRange(
 ): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
   const operation = translateDelete(request);
   if (isOneKey(operation) && !operation.prevKv) {
-    checkSize(call);
+    checkRequestSize(call);
     const { revision, deleted } = await backend.send(
       { type: "Delete", requestId: 1, key: operation.key, ifRevision: null, session: null },
       call,
     );
     return { header: backend.header(revision), deleted: deleted ? 1 : 0 };
   }
-  const { revision, answer } = await transact(backend, singleStepTxn(operation), call);
+  const { revision, answer } = await sendTxn(backend, singleOperationTxn(operation), call);
   const [response] = toEtcdResponses(answer, revision);
   return { ...response?.responseDeleteRange, header: backend.header(revision) };
 }
@@ -129,7 +129,7 @@ export async function deleteRange(
  * delete is repeated without `prevKv`. The records are then read at the revision before the delete,
  * which `heldView` keeps readable.
  */
-async function deleteWithRecords(
+async function deleteWithPrevKvs(
   backend: Backend,
   reads: RangeReads,
   request: etcd.DeleteRangeRequest,
@@ -147,7 +147,7 @@ async function deleteWithRecords(
     type: "Txn",
     requestId: 1,
     session: null,
-    transaction: singleStepTxn(operation),
+    transaction: singleOperationTxn(operation),
   });
   return await withHeldView(backend, async (heldView) => {
     const response = await deleteRange(backend, { ...request, prevKv: false }, call);
@@ -155,7 +155,7 @@ async function deleteWithRecords(
     const revision = response.header?.revision ?? 0;
     try {
       const context = { sender, call, isSerializable: true };
-      return await whileSending(backend, heldView, () =>
+      return await withSendGracePeriod(backend, heldView, () =>
         reads.readDeletedRecords(operation, { revision, heldView }, context),
       );
     } catch (cause) {
@@ -186,7 +186,7 @@ async function txn(
       const response = await reads.txn(transaction, context);
       if (response !== null) return response;
     }
-    return await writeOrRead(backend, reads, transaction, call);
+    return await sendTxnWithReadFallback(backend, reads, transaction, call);
   } catch (error) {
     if (!isRefusal(error, "futureRevision") || !readsNegativeRevision(request)) throw error;
     throw etcdError(Code.outOfRange, "mvcc: required revision has been compacted");
@@ -198,7 +198,7 @@ async function txn(
  * the transaction is tried again as a read. The read succeeds if the compares choose a branch that
  * does not write.
  */
-async function writeOrRead(
+async function sendTxnWithReadFallback(
   backend: Backend,
   reads: RangeReads,
   transaction: Transaction,
@@ -207,7 +207,7 @@ async function writeOrRead(
   for (let attempt = 1; ; attempt++) {
     const revisionBefore = backend.revision;
     try {
-      const { revision, answer } = await transact(backend, transaction, call);
+      const { revision, answer } = await sendTxn(backend, transaction, call);
       const responses = toEtcdResponses(answer, revision);
       return { header: backend.header(revision), succeeded: answer.succeeded, responses };
     } catch (error) {
@@ -239,13 +239,18 @@ async function compact(
     compactRevision > store.requestedCompaction && compactRevision <= store.compactRevision;
   let revision: number | undefined;
   try {
-    const native = { type: "Compact", requestId: 1, session: null, compactRevision } as const;
-    ({ revision } = await backend.send(native, call));
+    const nativeRequest = {
+      type: "Compact",
+      requestId: 1,
+      session: null,
+      compactRevision,
+    } as const;
+    ({ revision } = await backend.send(nativeRequest, call));
   } catch (error) {
     if (!isRefusal(error, "compacted")) throw error;
     // etcd accepts 0 for a store that has never been compacted.
-    const isInitialZero = error.refusal.compactRevision === 0 && request.revision === 0;
-    if (!isInitialZero && !wasAutoCompacted) throw error;
+    const isZeroOnUncompactedStore = error.refusal.compactRevision === 0 && request.revision === 0;
+    if (!isZeroOnUncompactedStore && !wasAutoCompacted) throw error;
   }
   // Wait until this node has applied the compaction, so that later reads here see it. A read would
   // not wait by itself: it waits only for the store to reach a revision, and a compaction creates

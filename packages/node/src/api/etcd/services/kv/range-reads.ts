@@ -18,7 +18,7 @@ import type { ReadResponse } from "./reply-parts.ts";
 import { StepQueue } from "./step-queue.ts";
 
 /** As a range end, an empty array selects only the start key. */
-const ONE_KEY = new Uint8Array(0);
+const SINGLE_KEY_RANGE_END = new Uint8Array(0);
 
 /** A selection of every record of a range, in key order. */
 export const WHOLE_RANGE: Omit<RangeSelection, keyof KeyRange> = {
@@ -65,15 +65,17 @@ export class RangeReads {
     selection: RangeSelection,
     context: ReadContext,
   ): Promise<etcd.Init<etcd.RangeResponse>> {
-    if (!isOneKey(selection)) return await this.#range("range", selection, context);
-    const response = await this.#get(selection, context);
+    if (!isOneKey(selection)) return await this.#readAfterBarrier("range", selection, context);
+    const response = await this.#tryReadSingleKey(selection, context);
     if (response !== null) return response;
-    return (await this.#replyNow("range", this.#buildRequest(selection, true), context)) ?? {};
+    return (
+      (await this.#replyFromLocalStore("range", this.#buildRequest(selection, true), context)) ?? {}
+    );
   }
 
   /** Like {@link range}, but it sends a large reply as the messages of `RangeStream`. */
   stream(selection: RangeSelection, context: ReadContext): Promise<etcd.Init<etcd.RangeResponse>> {
-    return this.#range("stream", selection, context);
+    return this.#readAfterBarrier("stream", selection, context);
   }
 
   /**
@@ -94,7 +96,7 @@ export class RangeReads {
       toBarrierRequest(this.#buildRequest(selection, context.isSerializable)),
       context.call,
     );
-    return await this.#replyNow("txn", request, context);
+    return await this.#replyFromLocalStore("txn", request, context);
   }
 
   /**
@@ -109,7 +111,7 @@ export class RangeReads {
     const request = this.#buildRequest({ ...WHOLE_RANGE, key, rangeEnd }, context.isSerializable);
     await context.sender.send(toBarrierRequest(request), context.call);
     const readBeforeDelete = { ...request, revision: deletion.revision - 1 };
-    return (await this.#replyNow("range", readBeforeDelete, context, deletion)) ?? {};
+    return (await this.#replyFromLocalStore("range", readBeforeDelete, context, deletion)) ?? {};
   }
 
   /**
@@ -117,7 +119,7 @@ export class RangeReads {
    * once, so `selection` must have a small limit.
    */
   async read(selection: RangeSelection, context: ReadContext): Promise<RangeResult> {
-    const { header, kvs } = await this.#range("records", selection, context);
+    const { header, kvs } = await this.#readAfterBarrier("records", selection, context);
     return { revision: header?.revision ?? 0, kvs: kvs as readonly KeyRecord[] };
   }
 
@@ -125,7 +127,7 @@ export class RangeReads {
    * Reads a single key. Returns null if the value is too large to be sent in one piece now; the
    * caller then reads it again.
    */
-  async #get(
+  async #tryReadSingleKey(
     selection: RangeSelection,
     { sender, call, isSerializable }: ReadContext,
   ): Promise<etcd.Init<etcd.RangeResponse> | null> {
@@ -135,7 +137,7 @@ export class RangeReads {
     return { header: this.#backend.header(revision), kvs, more: false, count };
   }
 
-  async #range(
+  async #readAfterBarrier(
     kind: ReplyKind,
     selection: RangeSelection,
     context: ReadContext,
@@ -144,14 +146,14 @@ export class RangeReads {
     const request = this.#buildRequest(selection, isSerializable);
     await sender.authorize(request);
     await sender.send(toBarrierRequest(request), call);
-    return (await this.#replyNow(kind, request, context)) ?? {};
+    return (await this.#replyFromLocalStore(kind, request, context)) ?? {};
   }
 
   /**
    * Reads from the local store and replies. Call only after the read barrier, when this node's
    * state is recent enough.
    */
-  #replyNow(
+  #replyFromLocalStore(
     kind: ReplyKind,
     request: RangeRequest | TxnRequest,
     { sender, call }: ReadContext,
@@ -161,7 +163,7 @@ export class RangeReads {
     const { service } = backend.parts;
     const { caller } = sender.context;
     const authorize = (): void => {
-      const refusal = service.access.policy.judge(request, caller);
+      const refusal = service.access.policy.authorize(request, caller);
       if (refusal === null) return;
       const denial = service.access.deny(request.type, caller, refusal);
       throw new RefusedError(service.refuse(request.requestId, denial), caller);
@@ -198,5 +200,9 @@ export class RangeReads {
 function toBarrierRequest(request: RangeRequest): RangeRequest {
   const end = endOf(request);
   const isEmpty = end !== null && Buffer.compare(request.key, end) >= 0;
-  return { ...request, countOnly: true, rangeEnd: isEmpty ? request.rangeEnd : ONE_KEY };
+  return {
+    ...request,
+    countOnly: true,
+    rangeEnd: isEmpty ? request.rangeEnd : SINGLE_KEY_RANGE_END,
+  };
 }

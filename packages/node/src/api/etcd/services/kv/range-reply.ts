@@ -3,12 +3,12 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Steps } from "../../../../ports/work.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
-import { RefusedError, timedOut } from "../../errors.ts";
+import { RefusedError, timedOutError } from "../../errors.ts";
 import { UNRESERVED_MAX_BYTES, ReplyMemory } from "../../reply-memory.ts";
 import type { Call } from "../../rpc.ts";
 import { chooseBranch } from "./branches.ts";
 import { viewLostError } from "./held-view.ts";
-import { DELETE_FORMATS, REPLY_FORMATS, type ReplyFormat } from "./reply-formats.ts";
+import { DELETE_REPLY_FORMATS, RANGE_REPLY_FORMATS, type ReplyFormat } from "./reply-formats.ts";
 import { messageParts, type ReadResponse, buildResponse, streamParts } from "./reply-parts.ts";
 import { fillSlices, type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
 import type { StepQueue } from "./step-queue.ts";
@@ -28,7 +28,7 @@ const BYTES_PER_SCANNED_KEY = 64;
  */
 const RESTARTS_MAX = 3;
 
-const STATE_REPLACED = new EtcdError(
+const STATE_REPLACED_ERROR = new EtcdError(
   Code.unavailable,
   "quorate: the node fell behind, and replaced its state during the reply: retry",
 );
@@ -98,12 +98,12 @@ export class RangeReply {
   /** The size of the buffer that the transport has yet to send, or 0. */
   #unsentBytes = 0;
   #isFinished = false;
-  #wake: () => void = () => undefined;
+  #endWaitForSend: () => void = () => undefined;
 
   constructor(options: ReplyOptions) {
     this.#options = options;
     this.#memory = new ReplyMemory(options.call);
-    const formats = options.deletion === undefined ? REPLY_FORMATS : DELETE_FORMATS;
+    const formats = options.deletion === undefined ? RANGE_REPLY_FORMATS : DELETE_REPLY_FORMATS;
     this.#format = formats[options.call.encoding];
   }
 
@@ -133,12 +133,12 @@ export class RangeReply {
   /** Returns null if the store invalidated the read view before anything was sent. */
   async #attempt(): Promise<Plan | null> {
     const { call, steps } = this.#options;
-    const { view, planning, first } = await this.#begin();
+    const { view, planning, firstStep } = await this.#openViewAndStartPlan();
     try {
-      let step = first;
+      let step = firstStep;
       while (step.done !== true) {
         await steps.awaitTurn(call.connection);
-        if (call.isEnded) throw timedOut();
+        if (call.isEnded) throw timedOutError();
         if (view.loss !== null) return null;
         // A client that holds reply memory without making progress counts as stalled. Here the
         // delay comes from the node's own scan, so report progress on the client's behalf.
@@ -146,7 +146,7 @@ export class RangeReply {
         step = planning.next();
       }
       if (step.value.kind === "refused") throw step.value.error;
-      if (step.value.kind === "slices") await this.#send(view, step.value);
+      if (step.value.kind === "slices") await this.#sendSlices(view, step.value);
       return step.value;
     } finally {
       for (const closing = view.close(); closing.next().done !== true;) {
@@ -159,14 +159,18 @@ export class RangeReply {
    * Opens a read view and runs the `#plan` generator up to its first yield. For a small range, that
    * already completes the plan.
    */
-  #begin(): Promise<{ view: RangeView; planning: Steps<Plan>; first: IteratorResult<void, Plan> }> {
+  #openViewAndStartPlan(): Promise<{
+    view: RangeView;
+    planning: Steps<Plan>;
+    firstStep: IteratorResult<void, Plan>;
+  }> {
     const { connection } = this.#options.call;
     return new Promise((resolve, reject) => {
       connection.whenWritable(() => {
         try {
-          const view = this.#open();
+          const view = this.#authorizeAndOpenView();
           const planning = this.#plan(view);
-          resolve({ view, planning, first: planning.next() });
+          resolve({ view, planning, firstStep: planning.next() });
           connection.noteRead(BYTES_PER_SCANNED_KEY * view.effort.total);
         } catch (error) {
           reject(error as Error);
@@ -175,16 +179,16 @@ export class RangeReply {
     });
   }
 
-  #open(): RangeView {
+  #authorizeAndOpenView(): RangeView {
     const { backend, call, authorize, deletion } = this.#options;
-    if (call.isEnded) throw timedOut();
+    if (call.isEnded) throw timedOutError();
     authorize();
     const view = backend.parts.store.openView({
       onRetained: (bytes) => {
         call.account.charge("replies", bytes - this.#retainedBytes);
         this.#retainedBytes = bytes;
       },
-      onLost: () => this.#wake(),
+      onLost: () => this.#endWaitForSend(),
     });
     if (this.#restarts > 0 || deletion !== undefined) view.holdWithin(backend.parts.storeMaxBytes);
     return view;
@@ -239,20 +243,23 @@ export class RangeReply {
     return { kind: "slices", parts, sliceBytes };
   }
 
-  async #send(view: RangeView, { parts, sliceBytes }: Plan & { kind: "slices" }): Promise<void> {
+  async #sendSlices(
+    view: RangeView,
+    { parts, sliceBytes }: Plan & { kind: "slices" },
+  ): Promise<void> {
     const { call, steps, authorize } = this.#options;
     const slice = Buffer.allocUnsafeSlow(sliceBytes);
     const slices = fillSlices(view, this.#format, parts, slice);
-    const stopListening = call.onEnd(() => this.#wake());
+    const stopListening = call.onEnd(() => this.#endWaitForSend());
     try {
       for (let isLast = false; !isLast; view.noteProgress()) {
         await steps.awaitTurn(call.connection);
-        if (call.isEnded) throw timedOut();
-        if (view.loss !== null) throw STATE_REPLACED;
+        if (call.isEnded) throw timedOutError();
+        if (view.loss !== null) throw STATE_REPLACED_ERROR;
         authorize();
         const { value: length, done } = slices.next();
         isLast = done === true;
-        const sent = this.#write(slice, length, isLast);
+        const sent = this.#writeSlice(slice, length, isLast);
         if (!isLast) await sent;
       }
     } finally {
@@ -261,11 +268,11 @@ export class RangeReply {
   }
 
   /** Resolves once the slice is sent, the call has ended, or the view is lost. */
-  #write(slice: Buffer, length: number, isLast: boolean): Promise<void> {
+  #writeSlice(slice: Buffer, length: number, isLast: boolean): Promise<void> {
     const { call } = this.#options;
     this.#unsentBytes = slice.length;
     return new Promise((resolve) => {
-      this.#wake = resolve;
+      this.#endWaitForSend = resolve;
       call.sendSlice(slice.subarray(0, length), isLast, () => {
         this.#unsentBytes = 0;
         call.account.noteProgress();

@@ -19,14 +19,14 @@ export interface ReplyFormat {
    */
   sizeOf(records: ViewRecords): (version: number, keysOnly: boolean) => number;
   /** Writes the part of a record that comes before the bytes of its value. */
-  writeHead(slice: Buffer, at: number, record: RecordHead): number;
+  writeHead(output: Buffer, at: number, record: RecordHead): number;
   /**
    * Writes a piece of a value. Because of base64, every piece but the last must be a multiple of
    * three bytes, and the output may be a third larger.
    */
-  writeValue(slice: Buffer, at: number, piece: Uint8Array): number;
+  writeValue(output: Buffer, at: number, piece: Uint8Array): number;
   /** Writes the part of a record that comes after its value, including the lease id. */
-  writeTail(slice: Buffer, at: number, record: RecordHead): number;
+  writeTail(output: Buffer, at: number, record: RecordHead): number;
 }
 
 export interface RecordHead {
@@ -36,45 +36,50 @@ export interface RecordHead {
   readonly isFirst: boolean;
 }
 
-const numberTag = (field: number): number => field * 8;
-const bytesTag = (field: number): number => field * 8 + 2;
+const varintFieldTag = (field: number): number => field * 8;
+const delimitedFieldTag = (field: number): number => field * 8 + 2;
 
 /** `field` is the protobuf field number under which the reply holds its records. */
 const grpcFormat = (field: number): ReplyFormat => ({
   sizeOf: (records) => (version, keysOnly) => {
     const keyBytes = records.keyBytesOf(version);
     const valueBytes = keysOnly ? 0 : records.bytesOf(version) - keyBytes;
-    return fieldSize(recordSize(keyBytes, valueBytes, records.fieldsOf(version)));
+    return delimitedFieldSize(recordSize(keyBytes, valueBytes, records.fieldsOf(version)));
   },
-  writeHead(slice, start, { key, valueBytes, fields }) {
-    let at = writeField(slice, start, bytesTag(field), recordSize(key.length, valueBytes, fields));
-    at = writeField(slice, at, bytesTag(1), key.length);
-    copyShared(key, slice, at);
-    at = writeField(slice, at + key.length, numberTag(2), fields.createRevision);
-    at = writeField(slice, at, numberTag(3), fields.modRevision);
-    at = writeField(slice, at, numberTag(4), fields.version);
-    return valueBytes === 0 ? at : writeField(slice, at, bytesTag(5), valueBytes);
+  writeHead(output, start, { key, valueBytes, fields }) {
+    let at = writeTagAndVarint(
+      output,
+      start,
+      delimitedFieldTag(field),
+      recordSize(key.length, valueBytes, fields),
+    );
+    at = writeTagAndVarint(output, at, delimitedFieldTag(1), key.length);
+    copyShared(key, output, at);
+    at = writeTagAndVarint(output, at + key.length, varintFieldTag(2), fields.createRevision);
+    at = writeTagAndVarint(output, at, varintFieldTag(3), fields.modRevision);
+    at = writeTagAndVarint(output, at, varintFieldTag(4), fields.version);
+    return valueBytes === 0 ? at : writeTagAndVarint(output, at, delimitedFieldTag(5), valueBytes);
   },
-  writeValue(slice, at, piece) {
-    copyShared(piece, slice, at);
+  writeValue(output, at, piece) {
+    copyShared(piece, output, at);
     return at + piece.length;
   },
-  writeTail(slice, start, { fields }) {
+  writeTail(output, start, { fields }) {
     let { leaseHigh: high, leaseLow: low } = fields;
     if (high === 0 && low === 0) return start;
-    let at = slice.writeUInt8(numberTag(6), start);
+    let at = output.writeUInt8(varintFieldTag(6), start);
     for (; high > 0 || low > 127; high >>>= 7) {
-      slice[at++] = (low & 127) | 128;
+      output[at++] = (low & 127) | 128;
       low = ((low >>> 7) | (high << 25)) >>> 0;
     }
-    return slice.writeUInt8(low, at);
+    return output.writeUInt8(low, at);
   },
 });
 
 /** The tag and the length of a field that holds a message. */
 export function fieldPrefix(field: number, messageBytes: number): Buffer {
   const prefix = Buffer.alloc(10);
-  return prefix.subarray(0, writeField(prefix, 0, bytesTag(field), messageBytes));
+  return prefix.subarray(0, writeTagAndVarint(prefix, 0, delimitedFieldTag(field), messageBytes));
 }
 
 function recordSize(keyBytes: number, valueBytes: number, fields: VersionFields): number {
@@ -84,14 +89,14 @@ function recordSize(keyBytes: number, valueBytes: number, fields: VersionFields)
   const leaseBits = leaseHigh === 0 ? 32 - Math.clz32(leaseLow) : 64 - Math.clz32(leaseHigh);
   const leaseBytes = leaseBits === 0 ? 0 : 1 + Math.ceil(leaseBits / 7);
   return (
-    fieldSize(keyBytes) +
+    delimitedFieldSize(keyBytes) +
     numberFieldBytes +
-    (valueBytes === 0 ? 0 : fieldSize(valueBytes)) +
+    (valueBytes === 0 ? 0 : delimitedFieldSize(valueBytes)) +
     leaseBytes
   );
 }
 
-function fieldSize(bytes: number): number {
+function delimitedFieldSize(bytes: number): number {
   return 1 + varintSize(bytes) + bytes;
 }
 
@@ -105,33 +110,33 @@ function varintSize(value: number): number {
  * Writes a protobuf tag and a varint. It divides instead of shifting, because JavaScript's shifts
  * work on 32 bits, and revisions can need more after a restore from a backup.
  */
-function writeField(slice: Buffer, start: number, tag: number, value: number): number {
+function writeTagAndVarint(output: Buffer, start: number, tag: number, value: number): number {
   let at = start;
   let rest = value;
-  slice[at++] = tag;
-  for (; rest > 127; rest = Math.floor(rest / 128)) slice[at++] = (rest & 127) | 128;
-  slice[at] = rest;
+  output[at++] = tag;
+  for (; rest > 127; rest = Math.floor(rest / 128)) output[at++] = (rest & 127) | 128;
+  output[at] = rest;
   return at + 1;
 }
 
-const JSON_RECORD_BYTES = 128;
+const JSON_RECORD_OVERHEAD_BYTES = 128;
 
-const JSON_TEXT: ReplyFormat = {
+const JSON_FORMAT: ReplyFormat = {
   sizeOf: (records) => (version, keysOnly) => {
     const bytes = keysOnly ? records.keyBytesOf(version) : records.bytesOf(version);
-    return JSON_RECORD_BYTES + Math.ceil((bytes * 4) / 3);
+    return JSON_RECORD_OVERHEAD_BYTES + Math.ceil((bytes * 4) / 3);
   },
-  writeHead(slice, at, { key, valueBytes, fields, isFirst }) {
+  writeHead(output, at, { key, valueBytes, fields, isFirst }) {
     const text =
       `${isFirst ? "" : ","}{"key":"${toBase64(key)}","create_revision":"${fields.createRevision}",` +
       `"mod_revision":"${fields.modRevision}","version":"${fields.version}${valueBytes > 0 ? '","value":"' : ""}`;
-    return at + slice.write(text, at, "latin1");
+    return at + output.write(text, at, "latin1");
   },
-  writeValue: (slice, at, piece) => at + slice.write(toBase64(piece), at, "latin1"),
-  writeTail(slice, at, { fields }) {
+  writeValue: (output, at, piece) => at + output.write(toBase64(piece), at, "latin1"),
+  writeTail(output, at, { fields }) {
     const lease = leaseIdOf(fields);
     const text = lease === null ? '"}' : `","lease":"${leaseNumber(lease)}"}`;
-    return at + slice.write(text, at, "latin1");
+    return at + output.write(text, at, "latin1");
   },
 };
 
@@ -139,9 +144,12 @@ function toBase64({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString("base64");
 }
 
-export const REPLY_FORMATS: Readonly<Record<"grpc" | "json", ReplyFormat>> = {
+export const RANGE_REPLY_FORMATS: Readonly<Record<"grpc" | "json", ReplyFormat>> = {
   grpc: grpcFormat(2),
-  json: JSON_TEXT,
+  json: JSON_FORMAT,
 };
 
-export const DELETE_FORMATS: typeof REPLY_FORMATS = { grpc: grpcFormat(3), json: JSON_TEXT };
+export const DELETE_REPLY_FORMATS: typeof RANGE_REPLY_FORMATS = {
+  grpc: grpcFormat(3),
+  json: JSON_FORMAT,
+};

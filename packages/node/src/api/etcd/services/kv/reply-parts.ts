@@ -8,7 +8,7 @@ import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Call } from "../../rpc.ts";
 import { toJson } from "../../transport/encoding/json-codec.ts";
 import type { Branch } from "./branches.ts";
-import { fieldPrefix, REPLY_FORMATS } from "./reply-formats.ts";
+import { fieldPrefix, RANGE_REPLY_FORMATS } from "./reply-formats.ts";
 import { type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
 
 /** A reply without its records. */
@@ -35,7 +35,7 @@ const MESSAGE_MAX_BYTES = 2 ** 32 - 1;
  * larger. Replies are written in slices, and a message of this size fits into one slice. An error
  * between two slices therefore does not cut it in half.
  */
-const CHUNK_BYTES = SLICE_MAX_BYTES - 2 * SLICE_MIN_BYTES;
+const STREAM_MESSAGE_MAX_BYTES = SLICE_MAX_BYTES - 2 * SLICE_MIN_BYTES;
 const NO_VERSIONS = new Uint32Array(0);
 
 /** Builds the reply as an object. `kvsOf` supplies the records of each range. */
@@ -74,11 +74,13 @@ export function buildResponse(
 export function* messageParts(
   view: RangeView,
   outline: ReplyOutline,
-  sizes: readonly number[],
+  recordBytesPerRange: readonly number[],
   encoding: Call["encoding"],
 ): Generator<ReplyPart> {
   const framings =
-    encoding === "grpc" ? grpcFramings(outline, sizes) : jsonFramings(outline, sizes);
+    encoding === "grpc"
+      ? grpcFramings(outline, recordBytesPerRange)
+      : jsonFramings(outline, recordBytesPerRange);
   yield* framings.map((framing, rangeIndex) => ({
     framing,
     versions: view.ranges[rangeIndex]?.versions ?? NO_VERSIONS,
@@ -91,12 +93,12 @@ export function* messageParts(
 export function* streamParts(view: RangeView, outline: ReplyOutline): Generator<ReplyPart> {
   const { versions = NO_VERSIONS, selection } = view.ranges[0] ?? {};
   const keysOnly = selection?.keysOnly === true;
-  const sizeOf = REPLY_FORMATS.grpc.sizeOf(view.records);
+  const sizeOf = RANGE_REPLY_FORMATS.grpc.sizeOf(view.records);
   for (let start = 0, end = 0; ; start = end) {
     let bytes = 0;
     for (; end < versions.length; end++) {
       const recordBytes = sizeOf(versions[end] ?? 0, keysOnly);
-      if (end > start && bytes + recordBytes > CHUNK_BYTES) break;
+      if (end > start && bytes + recordBytes > STREAM_MESSAGE_MAX_BYTES) break;
       bytes += recordBytes;
     }
     const isLast = end === versions.length;
@@ -121,7 +123,7 @@ export function* streamParts(view: RangeView, outline: ReplyOutline): Generator<
 }
 
 /** The encoded bytes that precede the records of each range, and those that follow the last range. */
-function grpcFramings(outline: ReplyOutline, sizes: readonly number[]): Buffer[] {
+function grpcFramings(outline: ReplyOutline, recordBytesPerRange: readonly number[]): Buffer[] {
   const { header, branch } = outline;
   /**
    * The message in order. A buffer is encoded framing, and a number is a placeholder for that many
@@ -135,18 +137,18 @@ function grpcFramings(outline: ReplyOutline, sizes: readonly number[]): Buffer[]
   };
   const addRange = (rangeIndex: number, ownHeader: Partial<etcd.ResponseHeader>): void => {
     const [head, tail] = encodeHeadAndTail(outline, rangeIndex, ownHeader);
-    for (const piece of [head, sizes[rangeIndex] ?? 0, tail]) add(piece);
+    for (const piece of [head, recordBytesPerRange[rangeIndex] ?? 0, tail]) add(piece);
   };
   const addTxn = ({ succeeded, steps }: Branch, ownHeader: Partial<etcd.ResponseHeader>): void => {
-    add(bodyOf(etcd.TxnResponse.frame({ header: ownHeader, succeeded })));
+    add(withoutGrpcPrefix(etcd.TxnResponse.frame({ header: ownHeader, succeeded })));
     for (const step of steps) {
       // Leave a slot for this response's length prefix, and fill it in once the length is known.
       const [prefixIndex, bytesBefore] = [pieces.push(EMPTY) - 1, totalBytes];
       if (typeof step === "number") addRange(step, { revision: header.revision });
       else addTxn(step, {});
       const bytes = totalBytes - bytesBefore;
-      const inner = fieldPrefix(typeof step === "number" ? 1 : 4, bytes);
-      const lengthPrefix = Buffer.concat([fieldPrefix(3, inner.length + bytes), inner]);
+      const innerPrefix = fieldPrefix(typeof step === "number" ? 1 : 4, bytes);
+      const lengthPrefix = Buffer.concat([fieldPrefix(3, innerPrefix.length + bytes), innerPrefix]);
       pieces[prefixIndex] = lengthPrefix;
       totalBytes += lengthPrefix.length;
     }
@@ -162,16 +164,16 @@ function grpcFramings(outline: ReplyOutline, sizes: readonly number[]): Buffer[]
   return framings.map((framing) => Buffer.concat(framing));
 }
 
-function jsonFramings(outline: ReplyOutline, sizes: readonly number[]): Buffer[] {
+function jsonFramings(outline: ReplyOutline, recordBytesPerRange: readonly number[]): Buffer[] {
   // Give each range one placeholder record, at which the JSON is split below. An empty `kvs` would
   // be omitted from the JSON.
   const withPlaceholders = buildResponse(outline, () => [{}]);
-  const readType = outline.branch === null ? etcd.RangeResponse : etcd.TxnResponse;
+  const readResponseType = outline.branch === null ? etcd.RangeResponse : etcd.TxnResponse;
   const [type, listOpening] =
     outline.isDelete === true
       ? [etcd.DeleteRangeResponse, ',"prev_kvs":[']
-      : [readType, ',"kvs":['];
-  const hasRecords = (rangeIndex: number): boolean => (sizes[rangeIndex] ?? 0) > 0;
+      : [readResponseType, ',"kvs":['];
+  const hasRecords = (rangeIndex: number): boolean => (recordBytesPerRange[rangeIndex] ?? 0) > 0;
   return JSON.stringify(toJson(type, withPlaceholders))
     .split(`${listOpening}{}]`)
     .map((framing, rangeIndex) =>
@@ -190,14 +192,16 @@ function encodeHeadAndTail(
   header: Partial<etcd.ResponseHeader>,
 ): [head: Buffer, tail: Buffer] {
   const { more = false, count = 0 } = ranges[rangeIndex] ?? {};
-  if (isDelete) return [bodyOf(etcd.DeleteRangeResponse.frame({ header, deleted: count })), EMPTY];
+  if (isDelete) {
+    return [withoutGrpcPrefix(etcd.DeleteRangeResponse.frame({ header, deleted: count })), EMPTY];
+  }
   return [
-    bodyOf(etcd.RangeResponse.frame({ header })),
-    bodyOf(etcd.RangeResponse.frame({ more, count })),
+    withoutGrpcPrefix(etcd.RangeResponse.frame({ header })),
+    withoutGrpcPrefix(etcd.RangeResponse.frame({ more, count })),
   ];
 }
 
-function bodyOf(frame: Buffer): Buffer {
+function withoutGrpcPrefix(frame: Buffer): Buffer {
   return frame.subarray(etcd.GRPC_PREFIX_BYTES);
 }
 

@@ -38,45 +38,45 @@ export function* fillSlices(
 ): Generator<number, number, void> {
   const { records } = view;
   const flushThreshold = slice.length - SLICE_MIN_BYTES;
-  let at = 0;
+  let filledBytes = 0;
   for (const { framing, versions, keysOnly, startsMessage } of parts) {
     for (let copiedBytes = 0; copiedBytes < framing.length;) {
-      if (at > flushThreshold || (at > 0 && copiedBytes === 0 && startsMessage)) {
-        yield at;
-        at = 0;
+      if (filledBytes > flushThreshold || (filledBytes > 0 && copiedBytes === 0 && startsMessage)) {
+        yield filledBytes;
+        filledBytes = 0;
       }
-      const piece = framing.subarray(copiedBytes, copiedBytes + slice.length - at);
-      slice.set(piece, at);
-      at += piece.length;
+      const piece = framing.subarray(copiedBytes, copiedBytes + slice.length - filledBytes);
+      slice.set(piece, filledBytes);
+      filledBytes += piece.length;
       copiedBytes += piece.length;
     }
     let isFirst = true;
     for (const version of versions) {
-      if (at > flushThreshold || (at > 0 && view.effort.add(0))) {
-        yield at;
-        at = 0;
+      if (filledBytes > flushThreshold || (filledBytes > 0 && view.effort.add(0))) {
+        yield filledBytes;
+        filledBytes = 0;
       }
       const key = records.keyOf(version);
       const valueBytes = keysOnly ? 0 : records.bytesOf(version) - key.length;
       const record = { key, valueBytes, fields: records.fieldsOf(version), isFirst };
-      at = format.writeHead(slice, at, record);
+      filledBytes = format.writeHead(slice, filledBytes, record);
       for (let copiedBytes = 0; copiedBytes < valueBytes;) {
         /** The JSON format writes values in base64, which takes 4 bytes for every 3. */
-        const freeBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - at) >> 2);
+        const maxPieceBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - filledBytes) >> 2);
         // Look the value up again for each piece, because the store may move it in memory between
         // two slices.
-        const piece = records.viewOf(version).subarray(copiedBytes, copiedBytes + freeBytes);
-        at = format.writeValue(slice, at, piece);
+        const piece = records.viewOf(version).subarray(copiedBytes, copiedBytes + maxPieceBytes);
+        filledBytes = format.writeValue(slice, filledBytes, piece);
         copiedBytes += piece.length;
-        if (copiedBytes < valueBytes && at > flushThreshold) {
-          yield at;
-          at = 0;
+        if (copiedBytes < valueBytes && filledBytes > flushThreshold) {
+          yield filledBytes;
+          filledBytes = 0;
         }
       }
-      at = format.writeTail(slice, at, record);
+      filledBytes = format.writeTail(slice, filledBytes, record);
       isFirst = false;
       view.advance();
     }
   }
-  return at;
+  return filledBytes;
 }

@@ -20,19 +20,19 @@ const MAX_REVISION: number = Number.MAX_SAFE_INTEGER;
  * A frame of Quorate's own protocol may hold only a limited number of MessagePack values. This many
  * of them are reserved for the request's fields around the transaction.
  */
-const ENVELOPE_VALUES = LIMITS.frameValues.value - LIMITS.etcdTransactionValues.value;
+const ENVELOPE_VALUE_COUNT = LIMITS.frameValues.value - LIMITS.etcdTransactionValues.value;
 
 /* Indexed by the values of etcd's enums. */
 const SORT_ORDERS = ["none", "ascend", "descend"] as const;
 const SORT_TARGETS = ["key", "version", "create", "mod", "value"] as const;
 const COMPARE_RESULTS = ["equal", "greater", "less", "notEqual"] as const;
 
-function invalid(text: string): etcd.EtcdError {
+function invalidArgumentError(text: string): etcd.EtcdError {
   return etcdError(etcd.Code.invalidArgument, text);
 }
 
 function checkKey(key: Uint8Array): void {
-  if (key.length === 0) throw invalid("key is not provided");
+  if (key.length === 0) throw invalidArgumentError("key is not provided");
 }
 
 /**
@@ -54,7 +54,9 @@ export function translateRange(request: etcd.RangeRequest): RangeSelection {
   checkKey(key);
   const sortOrder = SORT_ORDERS[request.sortOrder];
   const sortTarget = SORT_TARGETS[request.sortTarget];
-  if (sortOrder === undefined || sortTarget === undefined) throw invalid("invalid sort option");
+  if (sortOrder === undefined || sortTarget === undefined) {
+    throw invalidArgumentError("invalid sort option");
+  }
   const excludesAll = maxModRevision < 0 || maxCreateRevision < 0;
   return {
     key,
@@ -90,8 +92,8 @@ function unsupportedInStream(what: string): etcd.EtcdError {
 export function translatePut(request: etcd.PutRequest): PutOperation {
   const { key, value, lease, ignoreValue, ignoreLease, prevKv } = request;
   checkKey(key);
-  if (ignoreValue && value.length > 0) throw invalid("value is provided");
-  if (ignoreLease && lease !== null) throw invalid("lease is provided");
+  if (ignoreValue && value.length > 0) throw invalidArgumentError("value is provided");
+  if (ignoreLease && lease !== null) throw invalidArgumentError("lease is provided");
   return { kind: "put", key, value, lease, ignoreValue, ignoreLease, prevKv };
 }
 
@@ -108,8 +110,10 @@ export function translateDelete(request: etcd.DeleteRangeRequest): DeleteOperati
 export function translateTxn(request: etcd.TxnRequest, maxTxnOps: number): Transaction {
   const transaction = translateBranches(request, maxTxnOps);
   const isLimitRaised = maxTxnOps > LIMITS.transactionOperations.value;
-  const frame = isLimitRaised ? LIMITS.transactionFrameValues : LIMITS.frameValues;
-  if (ENVELOPE_VALUES + countEncodedValues(transaction) <= frame.value) return transaction;
+  const frameValueLimit = isLimitRaised ? LIMITS.transactionFrameValues : LIMITS.frameValues;
+  if (ENVELOPE_VALUE_COUNT + countEncodedValues(transaction) <= frameValueLimit.value) {
+    return transaction;
+  }
   const message = "quorate: the transaction has too many nested operations: split the request";
   throw new etcd.EtcdError(etcd.Code.invalidArgument, message);
 }
@@ -118,10 +122,12 @@ function translateBranches(
   { compare, success, failure }: etcd.TxnRequest,
   operationsMax: number,
 ): Transaction {
-  const operations = Math.max(compare.length, success.length, failure.length);
-  if (operations > operationsMax) throw invalid("too many operations in txn request");
+  const operationCount = Math.max(compare.length, success.length, failure.length);
+  if (operationCount > operationsMax) {
+    throw invalidArgumentError("too many operations in txn request");
+  }
   const translate = (operation: etcd.RequestOp): Operation =>
-    translateOperation(operation, operationsMax - operations);
+    translateOperation(operation, operationsMax - operationCount);
   return {
     compare: compare.map(translateCompare),
     success: success.map(translate),
@@ -160,7 +166,7 @@ function translateOperation(operation: etcd.RequestOp, operationsMax: number): O
   }
   if (requestDeleteRange !== null) return translateDelete(requestDeleteRange);
   if (requestTxn !== null) return { kind: "txn", ...translateBranches(requestTxn, operationsMax) };
-  throw invalid("key not found");
+  throw invalidArgumentError("key not found");
 }
 
 function translateCompare(compare: etcd.Compare): Compare {
@@ -168,20 +174,20 @@ function translateCompare(compare: etcd.Compare): Compare {
   const { key, rangeEnd } = range;
   checkKey(key);
   const result = COMPARE_RESULTS[compare.result];
-  if (result === undefined) throw invalid("invalid compare result");
+  if (result === undefined) throw invalidArgumentError("invalid compare result");
   switch (compare.target) {
     case etcd.CompareTarget.VERSION:
-      return numberCompare(range, "version", result, compare.version);
+      return translateNumericCompare(range, "version", result, compare.version);
     case etcd.CompareTarget.CREATE:
-      return numberCompare(range, "create", result, compare.createRevision);
+      return translateNumericCompare(range, "create", result, compare.createRevision);
     case etcd.CompareTarget.MOD:
-      return numberCompare(range, "mod", result, compare.modRevision);
+      return translateNumericCompare(range, "mod", result, compare.modRevision);
     case etcd.CompareTarget.VALUE:
       return { key, rangeEnd, result, target: "value", operand: compare.value };
     case etcd.CompareTarget.LEASE:
       return { key, rangeEnd, result, target: "lease", operand: compare.lease };
     default:
-      throw invalid("invalid compare target");
+      throw invalidArgumentError("invalid compare target");
   }
 }
 
@@ -189,13 +195,13 @@ function translateCompare(compare: etcd.Compare): Compare {
  * The store has no negative numbers. Every version and revision exceeds a negative operand, so such
  * a compare is replaced with one that is always true or always false.
  */
-function numberCompare(
+function translateNumericCompare(
   { key, rangeEnd }: KeyRange,
   target: "version" | "create" | "mod",
   result: Compare["result"],
   operand: number,
 ): Compare {
   if (operand >= 0) return { key, rangeEnd, result, target, operand };
-  const holds = result === "greater" || result === "notEqual";
-  return { key, rangeEnd, result: "less", target, operand: holds ? MAX_REVISION : 0 };
+  const isAlwaysTrue = result === "greater" || result === "notEqual";
+  return { key, rangeEnd, result: "less", target, operand: isAlwaysTrue ? MAX_REVISION : 0 };
 }

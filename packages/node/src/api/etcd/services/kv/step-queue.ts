@@ -1,5 +1,5 @@
 import type { Clock } from "../../../../ports/clock.ts";
-import { TURN_WORK } from "../../../../ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../../../../ports/work.ts";
 import { TurnQueue } from "../../../../service/turn-queue.ts";
 
 /**
@@ -23,12 +23,12 @@ export class StepQueue {
 
   /**
    * Resolves in a later event loop iteration, when the caller may run one step. Each step is
-   * charged an equal share of `TURN_WORK`, the work budget of one iteration.
+   * charged an equal share of `WORK_BUDGET_PER_TURN`, the work budget of one iteration.
    */
   awaitTurn(connection: object): Promise<void> {
     return new Promise((resolve) => {
       this.#turns.add(connection, () => {
-        this.#turns.charge(TURN_WORK / STEPS_PER_ITERATION);
+        this.#turns.charge(WORK_BUDGET_PER_TURN / STEPS_PER_ITERATION);
         this.stepsTaken += 1;
         resolve();
       });

@@ -10,7 +10,7 @@ import { MemoryCharge, ShortfallError } from "../../memory-charge.ts";
 import type { Call, RequestStream, ResponseStream } from "../../rpc.ts";
 import type { ApiConnection } from "../api-connection.ts";
 import { copyIfView } from "../encoding/byte-queue.ts";
-import { type CallCost, costOf, RESPONSE_BYTES } from "./call-costs.ts";
+import { type CallCost, costOf, RESPONSE_OVERHEAD_BYTES } from "./call-costs.ts";
 import type { CallGate, GatedCall } from "./call-gate.ts";
 import { toMeteredCode, toEtcdError } from "./call-outcome.ts";
 import type { Framing } from "../encoding/framing.ts";
@@ -42,7 +42,7 @@ export interface CallContext {
 }
 
 /** The transport of one call: gRPC, or the JSON gateway. */
-export interface CallWire {
+export interface CallTransport {
   readonly input: Readable;
   readonly output: Writable;
   readonly metadata: Metadata;
@@ -71,15 +71,15 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   requestBytes = 0;
   isEnded = false;
   readonly #route: Route;
-  readonly #wire: CallWire;
+  readonly #transport: CallTransport;
   readonly #context: CallContext;
   readonly #reader: RequestReader;
-  readonly #cost: CallCost;
+  readonly #memoryCost: CallCost;
   /** The memory of the call itself, charged until its stream has closed. */
   readonly #memory = new MemoryCharge();
   readonly #startMs: number;
-  #requests: RequestStream<unknown> | null = null;
-  #permit: HeldRequest["permit"] = null;
+  #requestStream: RequestStream<unknown> | null = null;
+  #largeRequestPermit: HeldRequest["permit"] = null;
   #endListeners: Set<() => void> | null = null;
   #onDrain: (() => void) | null = null;
   #onSliceSent: (() => void) | null = null;
@@ -88,23 +88,28 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   #isPaused = false;
   #hasRecordedMetrics = false;
 
-  constructor(route: Route, wire: CallWire, connection: ApiConnection, context: CallContext) {
-    const { token, requiresLeader, timeoutMs } = wire.metadata;
+  constructor(
+    route: Route,
+    transport: CallTransport,
+    connection: ApiConnection,
+    context: CallContext,
+  ) {
+    const { token, requiresLeader, timeoutMs } = transport.metadata;
     this.name = route.name;
     this.connection = connection;
     this.account = connection.account;
-    this.#cost = costOf(route.name);
+    this.#memoryCost = costOf(route.name);
     this.token = token;
     this.requiresLeader = requiresLeader;
     this.#route = route;
-    this.#wire = wire;
+    this.#transport = transport;
     this.#context = context;
     this.#startMs = context.clock.nowMs();
     this.deadlineMs = timeoutMs === null ? null : this.#startMs + timeoutMs;
-    this.#reader = new RequestReader(wire.input, wire.framing, this);
+    this.#reader = new RequestReader(transport.input, transport.framing, this);
   }
 
-  get isOpenEnded(): boolean {
+  get mayRunIndefinitely(): boolean {
     return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
   }
 
@@ -148,22 +153,22 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
    */
   get requestMemoryUse(): MemoryUse {
     if (this.isBidirectional) return "requests";
-    return this.isOpenEnded ? "waiters" : "pending";
+    return this.mayRunIndefinitely ? "waiters" : "pending";
   }
 
   get encoding(): Call["encoding"] {
-    return this.#wire.encoding;
+    return this.#transport.encoding;
   }
 
   get isWritable(): boolean {
     const maxBytes = this.connection.isCongested ? 1 : STREAM_UNSENT_MAX_BYTES;
     if (this.isEnded || this.#unsentBytes >= maxBytes) return false;
-    return this.#cost.essential === "yes" || this.connection.hasCapacityFor(this);
+    return this.#memoryCost.essential === "yes" || this.connection.hasCapacityFor(this);
   }
 
   start(): void {
     this.connection.add(this);
-    this.#wire.output.on("close", () => this.cancel());
+    this.#transport.output.on("close", () => this.cancel());
     const refusal = this.#context.openCalls.add(this);
     if (refusal !== null) this.end(refusal);
     else this.#context.gate.check(this);
@@ -174,7 +179,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   onAdmitted(account: Account): void {
     if (this.isEnded) return;
-    const { use, essential } = this.#cost;
+    const { use, essential } = this.#memoryCost;
     this.account = account;
     this.#isAdmitted = true;
     // Some memory is reserved for essential calls, such as lease renewals. Keep-alive streams stay
@@ -204,26 +209,26 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
-    if (this.#requests !== null) this.#reader.setPaused(isPaused);
+    if (this.#requestStream !== null) this.#reader.setPaused(isPaused);
   }
 
   send(response: object): void {
-    if (!this.isEnded) this.write(this.#wire.encode(response));
+    if (!this.isEnded) this.write(this.#transport.encode(response));
   }
 
   write(encoded: Buffer): void {
     if (this.isEnded || this.connection.isClosed) return;
     const bytes = copyIfView(encoded);
-    const countedBytes = RESPONSE_BYTES + bytes.length;
+    const countedBytes = RESPONSE_OVERHEAD_BYTES + bytes.length;
     this.#recordMetrics(undefined);
-    this.#wire.write(bytes, () => this.#onSent(countedBytes));
-    this.#countUnsent(countedBytes);
+    this.#transport.write(bytes, () => this.#onSent(countedBytes));
+    this.#adjustUnsentBytes(countedBytes);
   }
 
   sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
     if (this.isEnded) return onSent();
     this.#onSliceSent = onSent;
-    this.#wire.write(bytes, () => this.#sliceSent());
+    this.#transport.write(bytes, () => this.#notifySliceSent());
     if (isLast) this.end();
   }
 
@@ -234,7 +239,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (error?.code === Code.unavailable && this.#context.openCalls.isStuck) {
       this.connection.requestReconnect();
     }
-    this.#wire.finish(error);
+    this.#transport.finish(error);
     this.#onEnded(error);
   }
 
@@ -245,8 +250,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   cancel(): void {
     if (!this.connection.remove(this)) return;
     if (!this.isEnded) this.#onEnded(CANCELED);
-    this.#countUnsent(-this.#unsentBytes);
-    this.#sliceSent();
+    this.#adjustUnsentBytes(-this.#unsentBytes);
+    this.#notifySliceSent();
     this.#memory.release();
   }
 
@@ -263,27 +268,27 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     // released. A streaming call may never end, so it releases the permit as soon as the request
     // has been read.
     if (this.#route.method.kind !== "unary") heldRequest.permit?.release();
-    if (this.#requests === null) {
-      this.#permit = heldRequest.permit;
+    if (this.#requestStream === null) {
+      this.#largeRequestPermit = heldRequest.permit;
       this.requestBytes = heldRequest.messageBytes;
       this.#reader.stop();
       void this.#serve(request, heldRequest);
     } else {
-      this.#requests.onRequest(request, heldRequest);
+      this.#requestStream.onRequest(request, heldRequest);
     }
   }
 
   noteWaiting(): void {
-    this.#permit?.release();
+    this.#largeRequestPermit?.release();
   }
 
   onInputEnd(): void {
-    if (this.#requests !== null) this.#requests.onHalfClose();
+    if (this.#requestStream !== null) this.#requestStream.onHalfClose();
     else this.end(new EtcdError(Code.internal, "grpc: the call has no request"));
   }
 
   #overheadBytes(): number {
-    return this.#cost.bytes + this.#wire.metadata.bytes;
+    return this.#memoryCost.bytes + this.#transport.metadata.bytes;
   }
 
   async #serve(request: unknown, heldRequest: HeldRequest): Promise<void> {
@@ -301,7 +306,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   async #openStreams(): Promise<void> {
     try {
-      this.#requests = (await this.#route.handler(this, this)) as RequestStream<unknown>;
+      this.#requestStream = (await this.#route.handler(this, this)) as RequestStream<unknown>;
       if (this.isEnded) return;
       this.#recordMetrics(undefined);
       this.#reader.setPaused(this.#isPaused);
@@ -312,13 +317,13 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   #reply(response: object): void {
     if (this.isEnded || this.connection.isClosed) return;
-    const bytes = this.#wire.encode(response);
-    this.#wire.finish(undefined, bytes);
-    this.#countUnsent(bytes.length);
+    const bytes = this.#transport.encode(response);
+    this.#transport.finish(undefined, bytes);
+    this.#adjustUnsentBytes(bytes.length);
     this.#onEnded(undefined);
   }
 
-  #sliceSent(): void {
+  #notifySliceSent(): void {
     const onSent = this.#onSliceSent;
     this.#onSliceSent = null;
     onSent?.();
@@ -326,11 +331,11 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   #onSent(countedBytes: number): void {
     if (!this.connection.calls.has(this)) return;
-    this.#countUnsent(-countedBytes);
+    this.#adjustUnsentBytes(-countedBytes);
     if (this.#unsentBytes === 0) this.onWritable();
   }
 
-  #countUnsent(bytes: number): void {
+  #adjustUnsentBytes(bytes: number): void {
     if (bytes === 0) return;
     this.#unsentBytes += bytes;
     this.account.charge("replies", bytes);
@@ -355,7 +360,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     const { meter, clock } = this.#context;
     if (meter === undefined || this.#hasRecordedMetrics) return;
     this.#hasRecordedMetrics = true;
-    const durationMs = this.isOpenEnded ? null : clock.nowMs() - this.#startMs;
+    const durationMs = this.mayRunIndefinitely ? null : clock.nowMs() - this.#startMs;
     meter.onRequest(this.#route.meteredType, toMeteredCode(error), durationMs);
   }
 }

@@ -16,7 +16,7 @@ export const CALLER_BYTES = 2048;
 /** The memory for one call and its HTTP/2 stream, excluding the headers. */
 export const CALL_BYTES = 3584;
 /** The overhead of a response that waits to be written, excluding its payload. */
-export const RESPONSE_BYTES = 384;
+export const RESPONSE_OVERHEAD_BYTES = 384;
 
 const REQUEST_BYTES = 1024;
 /** The charge for one decoded field, including its translation to a native request. */
@@ -26,8 +26,8 @@ const FIELD_BYTES = 192;
  * The memory for one request, which exists in three forms: as received, decoded, and re-encoded for
  * the log.
  */
-export function requestMemoryBytes(messageBytes: number, fields: number): number {
-  return REQUEST_BYTES + 2 * messageBytes + FIELD_BYTES * fields;
+export function requestMemoryBytes(messageBytes: number, fieldCount: number): number {
+  return REQUEST_BYTES + 2 * messageBytes + FIELD_BYTES * fieldCount;
 }
 
 /** The memory charged for each open call of a method. */
@@ -41,40 +41,41 @@ export interface CallCost {
   readonly essential: "yes" | "maybe" | "no";
 }
 
-const ORDINARY: CallCost = { use: "requests", bytes: CALL_BYTES, essential: "no" };
-const ESSENTIAL: CallCost = { ...ORDINARY, essential: "yes" };
-const WAITER: CallCost = { use: "waiters", bytes: 16 * 1024, essential: "no" };
+const ORDINARY_CALL_COST: CallCost = { use: "requests", bytes: CALL_BYTES, essential: "no" };
+const ESSENTIAL_CALL_COST: CallCost = { ...ORDINARY_CALL_COST, essential: "yes" };
+const WAITING_CALL_COST: CallCost = { use: "waiters", bytes: 16 * 1024, essential: "no" };
 
-const COSTS: { readonly [Name in MethodName]?: CallCost } = {
-  DeleteRange: ESSENTIAL,
-  Compact: ESSENTIAL,
-  LeaseRevoke: ESSENTIAL,
-  Unlock: ESSENTIAL,
-  Resign: ESSENTIAL,
+const COST_BY_METHOD: { readonly [Name in MethodName]?: CallCost } = {
+  DeleteRange: ESSENTIAL_CALL_COST,
+  Compact: ESSENTIAL_CALL_COST,
+  LeaseRevoke: ESSENTIAL_CALL_COST,
+  Unlock: ESSENTIAL_CALL_COST,
+  Resign: ESSENTIAL_CALL_COST,
   // Kubernetes deletes with transactions.
-  Txn: { ...ORDINARY, essential: "maybe" },
+  Txn: { ...ORDINARY_CALL_COST, essential: "maybe" },
   LeaseKeepAlive: { use: "connections", bytes: 6 * 1024, essential: "yes" },
   Watch: { use: "watches", bytes: 8 * 1024, essential: "no" },
-  Lock: WAITER,
-  Campaign: WAITER,
-  Observe: WAITER,
-  HealthWatch: WAITER,
+  Lock: WAITING_CALL_COST,
+  Campaign: WAITING_CALL_COST,
+  Observe: WAITING_CALL_COST,
+  HealthWatch: WAITING_CALL_COST,
 };
 
 /**
- * The highest HTTP/2 limit on concurrent streams that a connection may be offered. `largestBytes`
- * is the most memory that the budget grants to one request. The divisor balances two needs:
+ * The highest HTTP/2 limit on concurrent streams that a connection may be offered.
+ * `maxReservationBytes` is the most memory that the budget grants to one request. The divisor
+ * balances two needs:
  * - Long-lived calls, such as watches, must run out of memory before they use up the streams, so
  * that a stream is always free for the next call.
  * - A burst of ordinary calls on all streams must fit the budget, because exceeding it would close
  * the connection.
  */
-export function maxStreamsFor(largestBytes: number): number {
-  return Math.floor(largestBytes / 6000);
+export function maxStreamsFor(maxReservationBytes: number): number {
+  return Math.floor(maxReservationBytes / 6000);
 }
 
 export function costOf(name: MethodName): CallCost {
-  return COSTS[name] ?? ORDINARY;
+  return COST_BY_METHOD[name] ?? ORDINARY_CALL_COST;
 }
 
 /**

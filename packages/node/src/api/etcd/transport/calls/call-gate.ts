@@ -7,7 +7,7 @@ import type { Caller } from "../../../../service/request-context.ts";
 import { type Callers, INVALID_TOKEN } from "../../callers.ts";
 import type { NodeParts } from "../../node-parts.ts";
 import type { Call } from "../../rpc.ts";
-import { Retries } from "../../sending/retries.ts";
+import { RetryPolicy } from "../../sending/retry-policy.ts";
 import type { ApiConnection } from "../api-connection.ts";
 import { checkPermission } from "../../../../service/access/permission-check.ts";
 
@@ -15,7 +15,11 @@ import { checkPermission } from "../../../../service/access/permission-check.ts"
  * Methods that ignore the call's auth token. `Authenticate` must, because a client that logs in
  * again still sends its expired token.
  */
-const TOKENLESS: ReadonlySet<MethodName> = new Set(["Authenticate", "HealthCheck", "HealthWatch"]);
+const METHODS_IGNORING_TOKEN: ReadonlySet<MethodName> = new Set([
+  "Authenticate",
+  "HealthCheck",
+  "HealthWatch",
+]);
 
 /**
  * Methods that an unauthenticated caller may start, with small requests. For `Watch` and
@@ -23,7 +27,7 @@ const TOKENLESS: ReadonlySet<MethodName> = new Set(["Authenticate", "HealthCheck
  * look at those refusals to decide whether to log in again.
  */
 const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
-  ...TOKENLESS,
+  ...METHODS_IGNORING_TOKEN,
   "AuthStatus",
   "Watch",
   "LeaseKeepAlive",
@@ -35,7 +39,7 @@ const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
  */
 const VALID_USER_PROBE = { type: "ReadAccess", requestId: 0 } as const;
 
-const NATIVE_TYPES: readonly (readonly [RegExp, ClientRequest["type"]])[] = [
+const AUDIT_TYPE_BY_METHOD_PATTERN: readonly (readonly [RegExp, ClientRequest["type"]])[] = [
   [/^(?:DeleteRange|Unlock)$/u, "Delete"],
   [/^(?:Lock|Campaign|Proclaim|Resign)$/u, "Txn"],
   [/^(?:Leader|Observe)$/u, "Range"],
@@ -79,8 +83,8 @@ export class CallGate {
   check(call: GatedCall, hasTriedCatchUp = false): void {
     if (call.isEnded) return;
     const { connection, name } = call;
-    const token = call.token === null || TOKENLESS.has(name) ? null : call.token;
-    const skipsSignatureCheck = token === null || this.#callers.isCached(token);
+    const token = call.token === null || METHODS_IGNORING_TOKEN.has(name) ? null : call.token;
+    const skipsSignatureCheck = token === null || this.#callers.isTokenCached(token);
     if (
       !skipsSignatureCheck &&
       !connection.mayRunNow({ resume: () => this.check(call, hasTriedCatchUp) })
@@ -101,7 +105,7 @@ export class CallGate {
     }
     this.#confirmUser(call, caller).then(
       () => call.onAdmitted(account),
-      (error: unknown) => call.fail(statusFor(name, error)),
+      (error: unknown) => call.fail(withEtcdCompatibleCode(name, error)),
     );
   }
 
@@ -112,7 +116,7 @@ export class CallGate {
    */
   async #confirmUser(call: GatedCall, caller: Caller): Promise<void> {
     const { service } = this.#parts;
-    const retries = new Retries(this.#parts, VALID_USER_PROBE, caller, call);
+    const retries = new RetryPolicy(this.#parts, VALID_USER_PROBE, caller, call);
     for (;;) {
       const denial = await checkPermission(
         service.access,
@@ -129,16 +133,19 @@ export class CallGate {
 /** Maps an etcd method to the closest native request type, because audit events name only those. */
 function auditedAs(name: MethodName): ClientRequest["type"] {
   if (name in CLIENT_REQUESTS) return name as ClientRequest["type"];
-  return NATIVE_TYPES.find(([names]) => names.test(name))?.[1] ?? "Status";
+  return (
+    AUDIT_TYPE_BY_METHOD_PATTERN.find(([methodPattern]) => methodPattern.test(name))?.[1] ??
+    "Status"
+  );
 }
 
 /**
  * Reports `InvalidArgument` as `Unknown`, as etcd's Lock and Election services do in all methods
  * but `Observe`.
  */
-function statusFor(name: MethodName, error: unknown): unknown {
+function withEtcdCompatibleCode(name: MethodName, error: unknown): unknown {
   const isLockOrElection = /^(?:Lock|Unlock|Campaign|Proclaim|Resign|Leader)$/u.test(name);
-  const dropsCode =
+  const reportsAsUnknown =
     isLockOrElection && error instanceof EtcdError && error.code === Code.invalidArgument;
-  return dropsCode ? new EtcdError(Code.unknown, error.message, { cause: error }) : error;
+  return reportsAsUnknown ? new EtcdError(Code.unknown, error.message, { cause: error }) : error;
 }

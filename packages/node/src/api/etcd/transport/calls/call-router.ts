@@ -3,18 +3,18 @@ import type { ServerHttp2Stream } from "node:http2";
 import type { MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdError, METHODS } from "@quorate/wire/etcd";
 import type { Handlers } from "../../rpc.ts";
-import { ApiCall, type CallContext, type CallWire, type Route } from "./api-call.ts";
+import { ApiCall, type CallContext, type CallTransport, type Route } from "./api-call.ts";
 import type { ApiConnection } from "../api-connection.ts";
 import { type Exchange, reply } from "../exchange.ts";
-import { GatewayWire, refuseJson } from "./gateway-wire.ts";
+import { GatewayWire, replyWithJsonError } from "./gateway-wire.ts";
 import { GrpcWire, refuseGrpc } from "./grpc-wire.ts";
-import { slicedWire } from "./sliced-wire.ts";
+import { withWriteProgress } from "./sliced-wire.ts";
 
 /**
  * Requests from browsers are refused, because any web page can make a browser post to a port on its
  * user's machine or network.
  */
-const FROM_BROWSER = new EtcdError(
+const BROWSER_REQUEST_ERROR = new EtcdError(
   Code.permissionDenied,
   "quorate: requests from web pages are refused (this one has an Origin header)",
 );
@@ -51,11 +51,11 @@ export class CallRouter {
   serveJson(exchange: Exchange, path: string, connection: ApiConnection): void {
     const route = this.#byGatewayPath.get(path);
     if (route === undefined) {
-      refuseJson(exchange, new EtcdError(Code.notFound, "Not Found"));
+      replyWithJsonError(exchange, new EtcdError(Code.notFound, "Not Found"));
     } else if (exchange.method !== "POST") {
       reply(exchange, 405, "use POST\n", { allow: "POST" });
     } else if (exchange.headers.origin !== undefined) {
-      refuseJson(exchange, FROM_BROWSER);
+      replyWithJsonError(exchange, BROWSER_REQUEST_ERROR);
     } else {
       this.#start(
         route,
@@ -65,9 +65,9 @@ export class CallRouter {
     }
   }
 
-  #start(route: Route, wire: CallWire, connection: ApiConnection): void {
+  #start(route: Route, wire: CallTransport, connection: ApiConnection): void {
     const isStream = route.name === "Watch" || route.name === "Observe";
-    const callWire = isStream ? slicedWire(wire, () => call.account.noteProgress()) : wire;
+    const callWire = isStream ? withWriteProgress(wire, () => call.account.noteProgress()) : wire;
     const call: ApiCall = new ApiCall(route, callWire, connection, this.#context);
     call.start();
   }

@@ -1,7 +1,7 @@
 import type { Readable, Writable } from "node:stream";
 import type { EtcdError } from "@quorate/wire/etcd";
 import { Code } from "@quorate/wire/etcd";
-import type { CallWire, Route } from "./api-call.ts";
+import type { CallTransport, Route } from "./api-call.ts";
 import { copyIfView } from "../encoding/byte-queue.ts";
 import { type Exchange, reply } from "../exchange.ts";
 import { toJson } from "../encoding/json-codec.ts";
@@ -36,15 +36,15 @@ const HTTP_STATUSES: Readonly<Record<number, HttpStatus>> = {
  * The HTTP input and output of one call to etcd's JSON gateway. A streaming call sends each
  * response as one line of JSON.
  */
-export class GatewayWire implements CallWire {
+export class GatewayWire implements CallTransport {
   readonly encoding = "json";
   readonly input: Readable;
   readonly output: Writable;
   readonly metadata: Metadata;
   readonly framing: JsonFraming;
-  readonly #exchange: Exchange;
+  readonly #httpExchange: Exchange;
   readonly #method: Route["method"];
-  #hasResponded = false;
+  #hasSentHeaders = false;
 
   constructor(exchange: Exchange, method: Route["method"], maxTxnOps: number) {
     this.input = exchange.input;
@@ -57,7 +57,7 @@ export class GatewayWire implements CallWire {
       declaredBytes,
       maxTxnOps,
     );
-    this.#exchange = exchange;
+    this.#httpExchange = exchange;
     this.#method = method;
   }
 
@@ -68,35 +68,35 @@ export class GatewayWire implements CallWire {
   }
 
   write(bytes: Buffer, onSent: () => void): void {
-    this.#respond(200);
+    this.#sendHeadersOnce(200);
     this.output.write(bytes, onSent);
   }
 
   finish(error: EtcdError | undefined, body?: Buffer): void {
     if (body !== undefined) {
-      this.#exchange.respond(200, { ...JSON_HEADERS, "content-length": body.length });
+      this.#httpExchange.respond(200, { ...JSON_HEADERS, "content-length": body.length });
       this.output.end(copyIfView(body));
     } else if (error === undefined) {
-      this.#respond(200);
+      this.#sendHeadersOnce(200);
       this.output.end();
     } else if (this.#method.kind === "unary") {
       // Once part of the body is sent, it is too late for an error status. Abort the response, so
       // that it does not look complete.
-      if (this.#hasResponded) this.output.destroy(error);
-      else refuseJson(this.#exchange, error);
+      if (this.#hasSentHeaders) this.output.destroy(error);
+      else replyWithJsonError(this.#httpExchange, error);
     } else {
       const { code, message } = error;
       const [status, text] = HTTP_STATUSES[code] ?? SERVER_ERROR;
       // Clients of etcd 3.6 read `code`, and older ones `grpc_code`.
       const details = { code, message, grpc_code: code, http_code: status, http_status: text };
-      this.#respond(status);
+      this.#sendHeadersOnce(status);
       this.output.end(`${JSON.stringify({ error: details })}\n`);
     }
   }
 
-  #respond(status: number): void {
-    if (!this.#hasResponded) this.#exchange.respond(status, JSON_HEADERS);
-    this.#hasResponded = true;
+  #sendHeadersOnce(status: number): void {
+    if (!this.#hasSentHeaders) this.#httpExchange.respond(status, JSON_HEADERS);
+    this.#hasSentHeaders = true;
   }
 }
 
@@ -104,7 +104,7 @@ export class GatewayWire implements CallWire {
  * Replies with an error in JSON. Its text appears twice: in `error` for older clients, and in
  * `message` for newer ones.
  */
-export function refuseJson(exchange: Exchange, { code, message }: EtcdError): void {
+export function replyWithJsonError(exchange: Exchange, { code, message }: EtcdError): void {
   const [status] = HTTP_STATUSES[code] ?? SERVER_ERROR;
   reply(exchange, status, JSON.stringify({ error: message, code, message }), JSON_HEADERS);
 }

@@ -1,52 +1,56 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { EtcdError, Message } from "@quorate/wire/etcd";
-import type { CallWire } from "./api-call.ts";
+import type { CallTransport } from "./api-call.ts";
 import { copyIfView } from "../encoding/byte-queue.ts";
 import { GrpcFraming } from "../encoding/grpc-framing.ts";
 import { type Metadata, parseMetadata } from "../encoding/metadata.ts";
 
-const HEADERS = { ":status": 200, "content-type": "application/grpc" } as const;
+const RESPONSE_HEADERS = { ":status": 200, "content-type": "application/grpc" } as const;
 const WITH_TRAILERS = { waitForTrailers: true, sendDate: false } as const;
 const TRAILERS_ONLY = { endStream: true, sendDate: false } as const;
-const OK = { "grpc-status": "0" } as const;
+const OK_TRAILERS = { "grpc-status": "0" } as const;
 
 /** Clients limit the size of headers, some to 8 KiB. */
 const STATUS_MAX_CHARACTERS = 800;
 
-const STRING_MAX_BYTES = 4096;
+const STRING_REPLY_MAX_BYTES = 4096;
 
 /**
  * After a call is refused, the rest of its request is read and discarded for this long. Then its
  * stream is reset.
  */
-export const DISCARD_MS = 1000;
+export const REFUSED_REQUEST_DRAIN_MS = 1000;
 
 /** The gRPC transport of one call, on one HTTP/2 stream. */
-export class GrpcWire implements CallWire {
+export class GrpcWire implements CallTransport {
   readonly encoding = "grpc";
   readonly input: ServerHttp2Stream;
   readonly output: ServerHttp2Stream;
   readonly metadata: Metadata;
   readonly framing: GrpcFraming;
-  readonly #response: Message<object>;
+  readonly #responseType: Message<object>;
 
-  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, response: Message<object>) {
+  constructor(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    responseType: Message<object>,
+  ) {
     this.input = stream;
     this.output = stream;
     this.metadata = parseMetadata(headers);
     this.framing = new GrpcFraming(headers["grpc-encoding"]);
-    this.#response = response;
+    this.#responseType = responseType;
   }
 
   encode(response: object): Buffer {
-    return this.#response.frame(response);
+    return this.#responseType.frame(response);
   }
 
   write(bytes: Buffer, onSent: () => void): void {
     const stream = this.output;
     if (isStreamClosed(stream)) return;
-    if (!stream.headersSent) stream.respond(HEADERS, WITH_TRAILERS);
+    if (!stream.headersSent) stream.respond(RESPONSE_HEADERS, WITH_TRAILERS);
     stream.write(bytes, onSent);
   }
 
@@ -55,7 +59,7 @@ export class GrpcWire implements CallWire {
     if (isStreamClosed(stream)) return;
     if (!stream.headersSent) {
       if (reply === undefined) return refuseGrpc(stream, error);
-      stream.respond(HEADERS, WITH_TRAILERS);
+      stream.respond(RESPONSE_HEADERS, WITH_TRAILERS);
     }
     stream.on("wantTrailers", () => {
       if (isStreamClosed(stream)) return;
@@ -65,7 +69,7 @@ export class GrpcWire implements CallWire {
     // Send a small reply as a Latin-1 string, which has the same bytes. Node.js copies a string
     // itself. That is cheaper than `copyIfView`, which may allocate an unpooled buffer.
     if (reply === undefined) stream.end();
-    else if (reply.length < STRING_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
+    else if (reply.length < STRING_REPLY_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
     else stream.end(copyIfView(reply));
   }
 }
@@ -73,12 +77,15 @@ export class GrpcWire implements CallWire {
 /** Ends a call that has sent nothing yet. */
 export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefined): void {
   if (isStreamClosed(stream)) return;
-  stream.respond({ ...HEADERS, ...statusTrailers(error) }, TRAILERS_ONLY);
+  stream.respond({ ...RESPONSE_HEADERS, ...statusTrailers(error) }, TRAILERS_ONLY);
   stream.resume();
   // The client may still be sending its request, so delay the reset. Data that arrives after a
   // reset is read from the socket, but Node.js never passes it to the stream. The flood detection
   // would see bytes that belong to no call, and count them against the client.
-  const timer = setTimeout(() => isStreamClosed(stream) || stream.close(), DISCARD_MS).unref();
+  const timer = setTimeout(
+    () => isStreamClosed(stream) || stream.close(),
+    REFUSED_REQUEST_DRAIN_MS,
+  ).unref();
   stream.once("close", () => clearTimeout(timer));
 }
 
@@ -96,7 +103,7 @@ function closeSoon(stream: ServerHttp2Stream): void {
 }
 
 function statusTrailers(error: EtcdError | undefined): OutgoingHttpHeaders {
-  if (error === undefined) return OK;
+  if (error === undefined) return OK_TRAILERS;
   const text = error.message.slice(0, STATUS_MAX_CHARACTERS).toWellFormed();
   return {
     "grpc-status": String(error.code),

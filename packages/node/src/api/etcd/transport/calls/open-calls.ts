@@ -7,13 +7,13 @@ import { etcdError } from "../../errors.ts";
  * How often deadlines are checked. One periodic sweep is cheaper than a timer per call. It may end
  * a call this much too late, which is harmless because clients enforce their own deadlines.
  */
-const SWEEP_MS = 100;
+const SWEEP_INTERVAL_MS = 100;
 
 /**
  * Streams that require a leader are ended when there has been no leader for this many minimum
  * election timeouts. That allows three elections, each lasting up to two timeouts.
  */
-const LEADERLESS_TIMEOUTS = 6;
+const MAX_LEADERLESS_ELECTION_TIMEOUTS = 6;
 
 /**
  * Calls that are admitted even during an election. When the leader dies, its clients reopen these
@@ -21,17 +21,25 @@ const LEADERLESS_TIMEOUTS = 6;
  * because it has not yet noticed the failure. A Quorate follower notices sooner, so it needs this
  * exception.
  */
-const REOPENED_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
+const METHODS_ADMITTED_DURING_ELECTION: ReadonlySet<MethodName> = new Set([
+  "Watch",
+  "LeaseKeepAlive",
+]);
 
 /** Calls that wait for this member's own store to change. */
-const WATCHING_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "Observe", "Lock", "Campaign"]);
+const METHODS_WAITING_ON_LOCAL_STORE: ReadonlySet<MethodName> = new Set([
+  "Watch",
+  "Observe",
+  "Lock",
+  "Campaign",
+]);
 
 export interface OpenCall {
   readonly name: MethodName;
   readonly deadlineMs: number | null;
   readonly requiresLeader: boolean;
   /** Whether the call may stay open indefinitely: it is a stream, or waits for a lock. */
-  readonly isOpenEnded: boolean;
+  readonly mayRunIndefinitely: boolean;
   end(error: EtcdError): void;
 }
 
@@ -48,7 +56,7 @@ export const STOPPED: EtcdError = etcdError(Code.unavailable, "server stopped");
  * because etcd clients pass that error on to the application. After any other message, they resume
  * a watch by themselves.
  */
-const STUCK = new EtcdError(
+const MEMBER_STUCK_ERROR = new EtcdError(
   Code.unavailable,
   "quorate: this member is not keeping up with the cluster; use another endpoint",
 );
@@ -94,7 +102,9 @@ export class OpenCalls {
     const refusal = this.#stuckRefusal(call);
     if (refusal !== null) return refusal;
     if (call.requiresLeader && !this.#options.hasLeader()) {
-      if (this.#isLeaderlessTooLong || !REOPENED_METHODS.has(call.name)) return NO_LEADER;
+      if (this.#isLeaderlessTooLong || !METHODS_ADMITTED_DURING_ELECTION.has(call.name)) {
+        return NO_LEADER;
+      }
     }
     this.#calls.add(call);
     if (call.deadlineMs !== null || call.requiresLeader) this.#sweepLater();
@@ -109,13 +119,13 @@ export class OpenCalls {
   /** Refuses new calls, ends the open-ended ones, and waits for the rest for at most `limitMs`. */
   async drain(limitMs: number): Promise<void> {
     this.#isDraining = true;
-    for (const call of this.#calls) if (call.isOpenEnded) call.end(STOPPED);
+    for (const call of this.#calls) if (call.mayRunIndefinitely) call.end(STOPPED);
     if (this.#calls.size === 0) return;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const limit = this.#options.clock.after(limitMs, resolve);
+    const limitTimer = this.#options.clock.after(limitMs, resolve);
     this.#onEmpty = resolve;
     await promise;
-    limit.cancel();
+    limitTimer.cancel();
   }
 
   stop(): void {
@@ -125,30 +135,30 @@ export class OpenCalls {
   }
 
   #stuckRefusal({ name, requiresLeader }: OpenCall): EtcdError | null {
-    if (!this.#isStuck || !WATCHING_METHODS.has(name)) return null;
-    return requiresLeader ? NO_LEADER : STUCK;
+    if (!this.#isStuck || !METHODS_WAITING_ON_LOCAL_STORE.has(name)) return null;
+    return requiresLeader ? NO_LEADER : MEMBER_STUCK_ERROR;
   }
 
   #sweepLater(): void {
-    this.#timer ??= this.#options.clock.after(SWEEP_MS, () => this.#sweep());
+    this.#timer ??= this.#options.clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
   }
 
   #sweep(): void {
     const { clock, hasLeader, electionTimeoutMs } = this.#options;
     const nowMs = clock.nowMs();
-    const sinceMs = hasLeader() ? null : (this.#leaderlessSinceMs ?? nowMs);
+    const leaderlessSinceMs = hasLeader() ? null : (this.#leaderlessSinceMs ?? nowMs);
     this.#isLeaderlessTooLong =
-      nowMs - (sinceMs ?? nowMs) >= LEADERLESS_TIMEOUTS * electionTimeoutMs;
-    let needsAnotherSweep = sinceMs !== null;
+      nowMs - (leaderlessSinceMs ?? nowMs) >= MAX_LEADERLESS_ELECTION_TIMEOUTS * electionTimeoutMs;
+    let needsAnotherSweep = leaderlessSinceMs !== null;
     for (const call of this.#calls) {
       if (nowMs >= (call.deadlineMs ?? Infinity)) call.end(DEADLINE_EXCEEDED);
       // End only open-ended calls: a write may still commit, and `no leader` would claim that it
       // was not applied.
-      else if (this.#isLeaderlessTooLong && call.requiresLeader && call.isOpenEnded) {
+      else if (this.#isLeaderlessTooLong && call.requiresLeader && call.mayRunIndefinitely) {
         call.end(NO_LEADER);
       } else needsAnotherSweep ||= call.deadlineMs !== null || call.requiresLeader;
     }
-    this.#leaderlessSinceMs = sinceMs;
+    this.#leaderlessSinceMs = leaderlessSinceMs;
     this.#timer = null;
     if (needsAnotherSweep) this.#sweepLater();
   }

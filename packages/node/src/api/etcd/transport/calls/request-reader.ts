@@ -1,6 +1,6 @@
 import type { Readable } from "node:stream";
 import type { Message, MethodName } from "@quorate/wire/etcd";
-import type { Account, Reservation, Shortfall } from "../../../../budget/account.ts";
+import type { Account, Reservation, MemoryRefusal } from "../../../../budget/account.ts";
 import type { User } from "../../../../budget/pool.ts";
 import type { MemoryUse } from "../../../../budget/shares.ts";
 import type { Clock } from "../../../../ports/clock.ts";
@@ -10,8 +10,8 @@ import { isEssential, requestMemoryBytes } from "./call-costs.ts";
 import type { Framing } from "../encoding/framing.ts";
 import { HeldRequest } from "./held-request.ts";
 import { RequestBody } from "./request-body.ts";
-import { SMALL_REQUEST_BYTES, WINDOWS } from "../limits.ts";
-import { countFields, malformed } from "../encoding/message-scan.ts";
+import { SMALL_REQUEST_BYTES, FLOW_CONTROL_WINDOWS } from "../limits.ts";
+import { countFields, malformedRequestError } from "../encoding/message-scan.ts";
 import type { Job } from "../job-scheduler.ts";
 
 export type { Framing };
@@ -38,10 +38,10 @@ export interface RequestReceiver {
    */
   readonly requestMemoryUse: MemoryUse;
   /**
-   * `held` includes the request's share of the memory budget. The receiver must release that share
-   * when it is done with the request.
+   * `heldResources` includes the request's share of the memory budget. The receiver must release
+   * that share when it is done with the request.
    */
-  onRequest(request: unknown, held: HeldRequest): void;
+  onRequest(request: unknown, heldResources: HeldRequest): void;
   onInputEnd(): void;
   fail(error: unknown): void;
 }
@@ -55,18 +55,18 @@ export class RequestReader implements Job {
   readonly #body: RequestBody;
   readonly #framing: Framing;
   readonly #receiver: RequestReceiver;
-  /** The charge for buffered input that {@link #held} does not already cover. */
+  /** The charge for buffered input that {@link #heldResources} does not already cover. */
   readonly #bufferedInputCharge = new MemoryCharge();
   /**
    * What the request being read holds: its share of the memory budget and, if it is large, a permit
    * under the connection's limit on large requests.
    */
-  #held: HeldRequest | null = null;
-  #message: Buffer | null = null;
+  #heldResources: HeldRequest | null = null;
+  #encodedRequest: Buffer | null = null;
   /** The total memory that the current message needs, or 0 until it has been scanned. */
   #neededBytes = 0;
-  #request: unknown = null;
-  #reservation: Reservation | null = null;
+  #decodedRequest: unknown = null;
+  #pendingReservation: Reservation | null = null;
   #isPaused = true;
   /** Whether the buffered bytes do not yet make up a whole message. */
   #needsInput = true;
@@ -99,12 +99,12 @@ export class RequestReader implements Job {
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    this.#reservation?.release();
-    if (!this.#isInflating) this.#held?.close();
+    this.#pendingReservation?.release();
+    if (!this.#isInflating) this.#heldResources?.close();
     this.#bufferedInputCharge.release();
     this.#framing.clear();
-    this.#message = null;
-    this.#request = null;
+    this.#encodedRequest = null;
+    this.#decodedRequest = null;
     this.#body.setFlowing(true);
   }
 
@@ -131,7 +131,8 @@ export class RequestReader implements Job {
   }
 
   #canContinue(): boolean {
-    const isWaiting = this.#reservation !== null || this.#held?.permit?.isGranted === false;
+    const isWaiting =
+      this.#pendingReservation !== null || this.#heldResources?.permit?.isGranted === false;
     return !(
       this.#isStopped ||
       this.#isPaused ||
@@ -143,119 +144,126 @@ export class RequestReader implements Job {
 
   /** A small request goes through all stages in one step. */
   #step(): void {
-    const held = (this.#held ??= new HeldRequest());
-    if (this.#message === null) {
-      this.#receive(held);
-      if (this.#message === null || held.permit !== null) return;
+    const heldResources = (this.#heldResources ??= new HeldRequest());
+    if (this.#encodedRequest === null) {
+      this.#receive(heldResources);
+      if (this.#encodedRequest === null || heldResources.permit !== null) return;
     }
-    if (this.#request === null) {
-      if (!this.#charge(held, this.#message)) return;
-      this.#request = this.#parse((message) => this.#receiver.requestType.decode(message));
-      if (held.messageBytes > SMALL_REQUEST_BYTES) return;
+    if (this.#decodedRequest === null) {
+      if (!this.#tryChargeDecodedSize(heldResources, this.#encodedRequest)) return;
+      this.#decodedRequest = this.#parse((message) => this.#receiver.requestType.decode(message));
+      if (heldResources.messageBytes > SMALL_REQUEST_BYTES) return;
     }
-    const request = this.#request;
-    this.#held = null;
-    this.#message = null;
-    this.#request = null;
+    const request = this.#decodedRequest;
+    this.#heldResources = null;
+    this.#encodedRequest = null;
+    this.#decodedRequest = null;
     this.#neededBytes = 0;
-    this.#receiver.onRequest(request, held);
+    this.#receiver.onRequest(request, heldResources);
   }
 
   /** A large message is read only once it has a permit and its memory. */
-  #receive(held: HeldRequest): void {
+  #receive(heldResources: HeldRequest): void {
     const { connection, account, name } = this.#receiver;
     const framing = this.#framing;
     framing.isAnonymous = account.owner.kind === "stranger" || name === "Authenticate";
     const expectedBytes = framing.expectedBytes();
-    if (expectedBytes > SMALL_REQUEST_BYTES && held.bytes === 0) {
-      held.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
+    if (expectedBytes > SMALL_REQUEST_BYTES && heldResources.bytes === 0) {
+      heldResources.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
       // Reserve for 16 fields, which covers most requests, so that they need not wait for memory
       // again after the scan.
       const bytes = requestMemoryBytes(expectedBytes, 16);
-      if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return;
+      if (
+        !heldResources.permit.isGranted ||
+        !this.#tryReserveMemory(heldResources, "requests", bytes)
+      ) {
+        return;
+      }
     }
-    if (held.permit !== null) {
+    if (heldResources.permit !== null) {
       uploadProgress.set(account.user, (uploadProgress.get(account.user) ?? 0) + 1);
     }
     const message = framing.next() ?? (this.#hasInputEnded ? framing.finish() : null);
     if (message instanceof Promise) {
-      void this.#awaitInflated(held, message);
+      void this.#awaitInflated(heldResources, message);
     } else if (message !== null) {
-      this.#accept(held, message);
+      this.#onMessageReceived(heldResources, message);
     } else if (this.#hasInputEnded) {
       this.stop();
       this.#receiver.onInputEnd();
     } else {
       this.#needsInput = true;
-      held.startSlowTimer(this.#receiver.clock);
+      heldResources.startSlowTimer(this.#receiver.clock);
     }
   }
 
   /** Decompression cannot be cancelled, so its memory stays charged even if the client disconnects. */
-  async #awaitInflated(held: HeldRequest, message: Promise<Buffer>): Promise<void> {
+  async #awaitInflated(heldResources: HeldRequest, message: Promise<Buffer>): Promise<void> {
     this.#isInflating = true;
-    held.set(this.#receiver.account, "pending", held.bytes);
+    heldResources.set(this.#receiver.account, "pending", heldResources.bytes);
     try {
-      this.#accept(held, await message);
+      this.#onMessageReceived(heldResources, await message);
     } catch (error) {
       this.#receiver.fail(error);
     }
     this.#isInflating = false;
     if (!this.#isStopped) return this.resume();
-    this.#message = null;
-    held.close();
+    this.#encodedRequest = null;
+    heldResources.close();
   }
 
-  #accept(held: HeldRequest, message: Buffer): void {
-    this.#message = message;
-    held.messageBytes = message.length;
-    held.permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
+  #onMessageReceived(heldResources: HeldRequest, message: Buffer): void {
+    this.#encodedRequest = message;
+    heldResources.messageBytes = message.length;
+    heldResources.permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
   }
 
   /**
    * Charges the memory that the decoded message will take. Returns false if the reader must wait
    * for it.
    */
-  #charge(held: HeldRequest, message: Buffer): boolean {
+  #tryChargeDecodedSize(heldResources: HeldRequest, message: Buffer): boolean {
     const { account, name, requestType, requestMemoryUse, isBidirectional } = this.#receiver;
     const bytes = (this.#neededBytes ||= requestMemoryBytes(
       message.length,
       countFields(requestType, message, this.#receiver.maxTxnOps),
     ));
-    if (bytes > held.bytes && !account.hasRoom("pending", bytes - held.bytes)) {
+    if (bytes > heldResources.bytes && !account.hasRoom("pending", bytes - heldResources.bytes)) {
       const isSmall = message.length <= SMALL_REQUEST_BYTES;
       const mayUseEmergencyMemory = isSmall && this.#parse((small) => isEssential(name, small));
-      held.release();
-      held.setUploader(null);
+      heldResources.release();
+      heldResources.setUploader(null);
       if (isSmall && !isBidirectional) {
         // Fail instead of waiting: a waiting call would hold about as much memory as its small
         // request needs.
-        const shortfall = held.trySet(account, "pending", bytes, mayUseEmergencyMemory);
+        const shortfall = heldResources.trySet(account, "pending", bytes, mayUseEmergencyMemory);
         if (shortfall !== null) throw new ShortfallError(shortfall);
-      } else if (!this.#reserve(held, "pending", bytes, mayUseEmergencyMemory)) {
+      } else if (!this.#tryReserveMemory(heldResources, "pending", bytes, mayUseEmergencyMemory)) {
         return false;
       }
     }
     if (requestMemoryUse === "waiters" && message.length > SMALL_REQUEST_BYTES) {
       // A lock request may be held indefinitely, so check that it leaves memory for its user's
       // other requests.
-      const shortfall = held.trySet(account, requestMemoryUse, bytes);
+      const shortfall = heldResources.trySet(account, requestMemoryUse, bytes);
       if (shortfall !== null) throw new ShortfallError(shortfall);
     }
-    held.set(account, requestMemoryUse, bytes);
+    heldResources.set(account, requestMemoryUse, bytes);
     // Count the upload again at its real size, because the size of a compressed request was only an
     // estimate.
-    if (held.permit !== null && requestMemoryUse === "pending") held.setUploader(account.user);
+    if (heldResources.permit !== null && requestMemoryUse === "pending") {
+      heldResources.setUploader(account.user);
+    }
     return true;
   }
 
   /**
    * Reserves `bytes` of memory for the request. Returns false if the reader must wait. If the wait
-   * succeeds, the memory is charged to `held`. Otherwise the call fails or, on a stream, the reader
-   * asks again.
+   * succeeds, the memory is charged to `heldResources`. Otherwise the call fails or, on a stream,
+   * the reader asks again.
    */
-  #reserve(
-    held: HeldRequest,
+  #tryReserveMemory(
+    heldResources: HeldRequest,
     use: MemoryUse,
     bytes: number,
     mayUseEmergencyMemory = false,
@@ -278,13 +286,15 @@ export class RequestReader implements Job {
         account.hasRoom(use, bytes)
       );
     };
-    const settle = (shortfall: Shortfall | null): void => {
+    const settle = (shortfall: MemoryRefusal | null): void => {
       reservation.release();
-      this.#reservation = null;
+      this.#pendingReservation = null;
       if (shortfall === null) {
-        held.set(account, "requests", bytes);
-        if (isUpload) held.setUploader(account.user);
-        if (bytes > 2 * WINDOWS.narrowBytes) connection.limits?.noteLargeRequest(account);
+        heldResources.set(account, "requests", bytes);
+        if (isUpload) heldResources.setUploader(account.user);
+        if (bytes > 2 * FLOW_CONTROL_WINDOWS.narrowBytes) {
+          connection.limits?.noteLargeRequest(account);
+        }
         return;
       }
       // On a bidirectional stream, ask for the memory again instead of failing. Waiting is safe,
@@ -293,29 +303,35 @@ export class RequestReader implements Job {
       if (shortfall.code === "overloaded" && isBidirectional && !account.isClosed) return;
       this.#receiver.fail(new ShortfallError(shortfall));
     };
-    const done = (shortfall: Shortfall | null): void => {
+    const settleAndResume = (shortfall: MemoryRefusal | null): void => {
       settle(shortfall);
       this.resume();
     };
-    const need = { use, bytes, isEssential: mayUseEmergencyMemory, isUpload, keepsWaiting };
-    const reservation = account.reserveFor(need, done);
-    this.#reservation = reservation;
+    const memoryRequest = {
+      use,
+      bytes,
+      isEssential: mayUseEmergencyMemory,
+      isUpload,
+      keepsWaiting,
+    };
+    const reservation = account.reserveFor(memoryRequest, settleAndResume);
+    this.#pendingReservation = reservation;
     if (reservation.isGranted) settle(null);
-    return this.#reservation === null;
+    return this.#pendingReservation === null;
   }
 
   #parse<Result>(read: (message: Buffer) => Result): Result {
     try {
-      return read(this.#message as Buffer);
+      return read(this.#encodedRequest as Buffer);
     } catch (cause) {
-      throw malformed(cause instanceof Error ? cause.message : "", cause);
+      throw malformedRequestError(cause instanceof Error ? cause.message : "", cause);
     }
   }
 
   /** Applies backpressure, and charges what is buffered. */
   #applyBackpressure(): void {
-    const bytes = this.#framing.retain() + (this.#message?.length ?? 0);
-    const uncoveredBytes = Math.max(0, bytes - (this.#held?.bytes ?? 0));
+    const bytes = this.#framing.retain() + (this.#encodedRequest?.length ?? 0);
+    const uncoveredBytes = Math.max(0, bytes - (this.#heldResources?.bytes ?? 0));
     this.#bufferedInputCharge.set(this.#receiver.account, "requests", uncoveredBytes);
     if (uncoveredBytes > 0) this.#receiver.connection.limits?.noteBuffered(this.#receiver.account);
     this.#body.setFlowing(this.#needsInput && !this.#isPaused);

@@ -1,4 +1,4 @@
-import type { CallWire } from "./api-call.ts";
+import type { CallTransport } from "./api-call.ts";
 
 /**
  * Large responses are written in slices of this size. To free memory, the node may drop a client
@@ -6,14 +6,14 @@ import type { CallWire } from "./api-call.ts";
  */
 export const SLICE_BYTES: number = 128 * 1024;
 
-type Output = Pick<CallWire, "write" | "finish">;
+type Output = Pick<CallTransport, "write" | "finish">;
 
 /**
  * Wraps a call's transport so that large responses are written one slice at a time, with a call of
  * `onProgress` between slices. A single large write would report nothing until its last byte was
  * sent, so a client that reads slowly would look stalled.
  */
-export function slicedWire(wire: CallWire, onProgress: () => void): CallWire {
+export function withWriteProgress(wire: CallTransport, onProgress: () => void): CallTransport {
   const { input, output, metadata, framing, encoding } = wire;
   const encode = (response: object): Buffer => wire.encode(response);
   return { input, output, metadata, framing, encoding, encode, ...slicedOutput(wire, onProgress) };

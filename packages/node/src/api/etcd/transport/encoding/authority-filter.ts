@@ -13,7 +13,7 @@ const FRAME_HEADER_BYTES = 9;
  * longer frame.
  */
 const PAYLOAD_MAX_BYTES = 16_384;
-const FRAME = { headers: 1, settings: 4, windowUpdate: 8 } as const;
+const FRAME_TYPE = { headers: 1, settings: 4, windowUpdate: 8 } as const;
 const FLAG_ACK = 0x1;
 const FLAGS_PADDED_OR_PRIORITY = 0x28;
 const SETTING_BYTES = 6;
@@ -21,17 +21,17 @@ const SETTING_BYTES = 6;
  * The ids of SETTINGS_INITIAL_WINDOW_SIZE and SETTINGS_MAX_HEADER_LIST_SIZE. Go's gRPC sends no
  * other settings, so any other id rules out a Go client.
  */
-const GO_SETTINGS: ReadonlySet<number> = new Set([4, 6]);
+const GO_GRPC_SETTING_IDS: ReadonlySet<number> = new Set([4, 6]);
 
 /** The indexes of `:authority`, and of the last pseudo-header of a request, in HPACK's static table. */
 const AUTHORITY_INDEX = 1;
-const PSEUDO_INDEX_MAX = 7;
-const HUFFMAN = 0x80;
+const LAST_PSEUDO_HEADER_INDEX = 7;
+const HUFFMAN_FLAG = 0x80;
 /**
  * The character `#` in ASCII, and as its 12-bit Huffman code. The `:authority` that etcd's Go
  * client 3.5.0 sends starts with it.
  */
-const HASH_SIGN = { plain: 0x23, coded: 0xffa } as const;
+const HASH_SIGN = { plain: 0x23, huffman: 0xffa } as const;
 
 /**
  * - `undecided`: no request has arrived.
@@ -60,32 +60,34 @@ export class AuthorityFilter {
     queue.push(chunk);
     let bytes = queue.buffer.subarray(queue.start, queue.end);
     const receivedBytes = bytes.length;
-    let at = this.#passThroughBytes;
-    while (at + FRAME_HEADER_BYTES <= bytes.length) {
-      const length = bytes.readUIntBE(at, 3);
-      const type = bytes.readUInt8(at + 3);
-      const flags = bytes.readUInt8(at + 4);
-      const end = at + FRAME_HEADER_BYTES + length;
+    let offset = this.#passThroughBytes;
+    while (offset + FRAME_HEADER_BYTES <= bytes.length) {
+      const length = bytes.readUIntBE(offset, 3);
+      const type = bytes.readUInt8(offset + 3);
+      const flags = bytes.readUInt8(offset + 4);
+      const end = offset + FRAME_HEADER_BYTES + length;
       const isInspected =
-        (type === FRAME.headers || !this.hasSettings) && length <= PAYLOAD_MAX_BYTES;
+        (type === FRAME_TYPE.headers || !this.hasSettings) && length <= PAYLOAD_MAX_BYTES;
       if (isInspected && end > bytes.length) break;
       if (
         this.dropsNextSettingsAck &&
-        type === FRAME.settings &&
+        type === FRAME_TYPE.settings &&
         flags === FLAG_ACK &&
         length === 0
       ) {
         this.dropsNextSettingsAck = false;
-        bytes = Buffer.concat([bytes.subarray(0, at), bytes.subarray(end)]);
+        bytes = Buffer.concat([bytes.subarray(0, offset), bytes.subarray(end)]);
         continue;
       }
       if (isInspected) {
-        this.#inspectFrame(type, flags, bytes.subarray(at + FRAME_HEADER_BYTES, end));
-      } else if (type !== FRAME.windowUpdate && type !== FRAME.settings) this.#decide("always");
-      at = end;
+        this.#inspectFrame(type, flags, bytes.subarray(offset + FRAME_HEADER_BYTES, end));
+      } else if (type !== FRAME_TYPE.windowUpdate && type !== FRAME_TYPE.settings) {
+        this.#setModeIfUndecided("always");
+      }
+      offset = end;
     }
-    const forwarded = bytes.subarray(0, at);
-    this.#passThroughBytes = at - forwarded.length;
+    const forwarded = bytes.subarray(0, offset);
+    this.#passThroughBytes = offset - forwarded.length;
     queue.skip(forwarded.length + receivedBytes - bytes.length);
     queue.retain();
     return forwarded;
@@ -100,20 +102,22 @@ export class AuthorityFilter {
   #inspectFrame(type: number, flags: number, payload: Buffer): void {
     if (this.hasSettings) {
       const startsWithHash = (flags & FLAGS_PADDED_OR_PRIORITY) === 0 && replaceAuthority(payload);
-      return this.#decide(startsWithHash ? "always" : "once");
+      return this.#setModeIfUndecided(startsWithHash ? "always" : "once");
     }
     this.hasSettings = true;
-    if (type !== FRAME.settings || !isFromGo(payload)) this.#decide("once");
+    if (type !== FRAME_TYPE.settings || !mayBeFromGoClient(payload)) {
+      this.#setModeIfUndecided("once");
+    }
   }
 
-  #decide(mode: RepairMode): void {
+  #setModeIfUndecided(mode: RepairMode): void {
     if (this.repairMode === "undecided") this.repairMode = mode;
   }
 }
 
-function isFromGo(settings: Buffer): boolean {
-  for (let at = 0; at + SETTING_BYTES <= settings.length; at += SETTING_BYTES) {
-    if (!GO_SETTINGS.has(settings.readUInt16BE(at))) return false;
+function mayBeFromGoClient(settings: Buffer): boolean {
+  for (let offset = 0; offset + SETTING_BYTES <= settings.length; offset += SETTING_BYTES) {
+    if (!GO_GRPC_SETTING_IDS.has(settings.readUInt16BE(offset))) return false;
   }
   return true;
 }
@@ -124,36 +128,38 @@ function isFromGo(settings: Buffer): boolean {
  * fields, with its name given as an index into HPACK's static table.
  */
 function replaceAuthority(block: Buffer): boolean {
-  let at = 0;
+  let offset = 0;
   /**
    * Reads an HPACK integer (RFC 7541 §5.1). Returns Infinity if it takes more than three bytes,
    * because such a length would not fit in a frame.
    */
   const readInteger = (prefixBits: number): number => {
     const prefixMax = 2 ** prefixBits - 1;
-    let value = (block[at++] ?? 0) & prefixMax;
+    let value = (block[offset++] ?? 0) & prefixMax;
     if (value < prefixMax) return value;
     for (const weight of [1, 128]) {
-      const byte = block[at++] ?? 0;
+      const byte = block[offset++] ?? 0;
       value += (byte & 0x7f) * weight;
       if (byte < 0x80) return value;
     }
     return Infinity;
   };
   // Scan at most six fields: two dynamic table size updates, and four pseudo-headers.
-  for (let fields = 0; fields < 6 && at < block.length; fields += 1) {
-    const firstByte = block.readUInt8(at);
+  for (let fields = 0; fields < 6 && offset < block.length; fields += 1) {
+    const firstByte = block.readUInt8(offset);
     if (firstByte >= 0x80 || firstByte >> 5 === 1) {
       readInteger(firstByte >= 0x80 ? 7 : 5);
       continue;
     }
     const nameIndex = readInteger(firstByte >= 0x40 ? 6 : 4);
-    const lengthAt = at;
+    const lengthOffset = offset;
     const length = readInteger(7);
-    if (nameIndex === 0 || nameIndex > PSEUDO_INDEX_MAX || at + length > block.length) break;
-    const value = block.subarray(at, at + length);
-    if (nameIndex === AUTHORITY_INDEX) return overwrite(block, lengthAt, value);
-    at += length;
+    if (nameIndex === 0 || nameIndex > LAST_PSEUDO_HEADER_INDEX || offset + length > block.length) {
+      break;
+    }
+    const value = block.subarray(offset, offset + length);
+    if (nameIndex === AUTHORITY_INDEX) return overwrite(block, lengthOffset, value);
+    offset += length;
   }
   return false;
 }
@@ -163,13 +169,13 @@ function replaceAuthority(block: Buffer): boolean {
  * Huffman coding only if it does not lengthen a value, so the new decoded value is at most as long
  * as the old one.
  */
-function overwrite(block: Buffer, lengthAt: number, value: Buffer): boolean {
-  const lengthByte = block.readUInt8(lengthAt);
+function overwrite(block: Buffer, lengthOffset: number, value: Buffer): boolean {
+  const lengthByte = block.readUInt8(lengthOffset);
   const startsWithHash =
-    lengthByte < HUFFMAN
+    lengthByte < HUFFMAN_FLAG
       ? value[0] === HASH_SIGN.plain
-      : value.length > 1 && value.readUInt16BE(0) >> 4 === HASH_SIGN.coded;
-  block.writeUInt8(lengthByte & ~HUFFMAN, lengthAt);
+      : value.length > 1 && value.readUInt16BE(0) >> 4 === HASH_SIGN.huffman;
+  block.writeUInt8(lengthByte & ~HUFFMAN_FLAG, lengthOffset);
   value.fill("x");
   return startsWithHash;
 }

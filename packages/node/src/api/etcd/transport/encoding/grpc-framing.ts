@@ -16,7 +16,7 @@ const INLINE_GZIP_MAX_BYTES = 128 * 1024;
  * The latest background decompression. Decompressions run one at a time, so that they leave room in
  * the thread pool for writes to the Raft log.
  */
-let inflating: Promise<unknown> = Promise.resolve();
+let lastBackgroundGunzip: Promise<unknown> = Promise.resolve();
 const ignore = (): void => undefined;
 
 /**
@@ -26,16 +26,16 @@ const ignore = (): void => undefined;
 export class GrpcFraming implements Framing {
   isAnonymous = false;
   /** Whether the call's `grpc-encoding` is gzip. */
-  readonly #hasGzip: boolean;
+  readonly #isGzipEncoding: boolean;
   readonly #queue = new ByteQueue();
   /** The length of the message whose prefix has been read, or -1. */
-  #length = -1;
+  #messageLength = -1;
   #isCompressed = false;
   #body: Buffer | null = null;
   #filledBytes = 0;
 
   constructor(encoding: unknown) {
-    this.#hasGzip = encoding === "gzip";
+    this.#isGzipEncoding = encoding === "gzip";
   }
 
   push(chunk: Buffer): void {
@@ -51,27 +51,27 @@ export class GrpcFraming implements Framing {
   }
 
   expectedBytes(): number {
-    if (this.#length < 0 && this.#queue.length >= GRPC_PREFIX_BYTES) this.#readPrefix();
-    if (!this.#isCompressed) return this.#length;
-    return Math.min(this.#length * GZIP_RATIO_MAX, this.#maxBytes());
+    if (this.#messageLength < 0 && this.#queue.length >= GRPC_PREFIX_BYTES) this.#readPrefix();
+    if (!this.#isCompressed) return this.#messageLength;
+    return Math.min(this.#messageLength * GZIP_RATIO_MAX, this.#maxBytes());
   }
 
   next(): Buffer | Promise<Buffer> | null {
-    if (this.#length < 0) return null;
+    if (this.#messageLength < 0) return null;
     const queue = this.#queue;
-    const body = (this.#body ??= Buffer.allocUnsafeSlow(this.#length));
-    const bytes = queue.buffer.copy(body, this.#filledBytes, queue.start, queue.end);
-    queue.skip(bytes);
-    this.#filledBytes += bytes;
+    const body = (this.#body ??= Buffer.allocUnsafeSlow(this.#messageLength));
+    const copiedBytes = queue.buffer.copy(body, this.#filledBytes, queue.start, queue.end);
+    queue.skip(copiedBytes);
+    this.#filledBytes += copiedBytes;
     if (this.#filledBytes < body.length) return null;
-    this.#length = -1;
+    this.#messageLength = -1;
     this.#body = null;
     this.#filledBytes = 0;
     return this.#isCompressed ? this.#gunzip(body) : body;
   }
 
   finish(): null {
-    if (this.#length < 0 && this.#queue.length === 0) return null;
+    if (this.#messageLength < 0 && this.#queue.length === 0) return null;
     throw new EtcdError(Code.internal, "grpc: the request ends in the middle of a message");
   }
 
@@ -91,10 +91,10 @@ export class GrpcFraming implements Framing {
     if (length > this.#maxBytes()) {
       throw this.isAnonymous ? TOO_LARGE_FOR_ANONYMOUS : tooLarge(length);
     }
-    if (this.#isCompressed && !this.#hasGzip) {
+    if (this.#isCompressed && !this.#isGzipEncoding) {
       throw new EtcdError(Code.unimplemented, "grpc: only gzip compression is supported");
     }
-    this.#length = length;
+    this.#messageLength = length;
     this.#queue.skip(GRPC_PREFIX_BYTES);
   }
 
@@ -102,8 +102,8 @@ export class GrpcFraming implements Framing {
     const { gunzip, gunzipSync } = process.getBuiltinModule("node:zlib");
     const options = { maxOutputLength: this.#maxBytes() };
     if (message.length > INLINE_GZIP_MAX_BYTES) {
-      const inflated = inflating.then(() => promisify(gunzip)(message, options));
-      inflating = inflated.then(ignore, ignore);
+      const inflated = lastBackgroundGunzip.then(() => promisify(gunzip)(message, options));
+      lastBackgroundGunzip = inflated.then(ignore, ignore);
       return inflated.then(copyIfView, (cause: unknown) => this.#throwGzipError(cause));
     }
     try {

@@ -9,7 +9,7 @@ const BASE64 = /^(?:[A-Za-z0-9+/]*|[\w-]*)(={0,2})$/u;
 /** An integer may be written as `1.0` or `1e3`. */
 const DECIMAL = /^(-?\d{1,20})(?:\.(\d{1,20}))?(?:[eE]([+-]?\d{1,2}))?$/u;
 
-const RANGES = {
+const INTEGER_RANGES = {
   int64: [-(2n ** 63n), 2n ** 64n - 1n],
   uint32: [0n, 2n ** 32n - 1n],
   leaseId: [-(2n ** 63n), 2n ** 63n - 1n],
@@ -18,13 +18,13 @@ const RANGES = {
 } as const;
 
 /** The field that holds a `Compare` message's operand, indexed by the value of its `target` enum. */
-const OPERANDS = ["version", "createRevision", "modRevision", "value", "lease"];
+const COMPARE_OPERAND_FIELDS = ["version", "createRevision", "modRevision", "value", "lease"];
 /**
  * If JSON sets several members of a protobuf `oneof`, the one that comes first in this list is
  * kept. The lowest-priority member of each `oneof` need not be listed. A compare's operand is
- * chosen by `OPERANDS` instead.
+ * chosen by `COMPARE_OPERAND_FIELDS` instead.
  */
-const PRECEDENCE = [
+const ONEOF_PRECEDENCE = [
   "requestPut",
   "requestRange",
   "requestDeleteRange",
@@ -77,7 +77,7 @@ export function fromJson(type: Message<unknown>, text: string): object {
 
 function messageFromJson(type: Message<unknown>, json: unknown, name: string): object {
   if (typeof json !== "object" || json === null || Array.isArray(json)) {
-    throw mismatch(name, "an object");
+    throw typeMismatchError(name, "an object");
   }
   const message: Record<string, unknown> = {};
   let oneOfMemberCount = 0;
@@ -86,10 +86,10 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
     if (value === null) continue;
     if (field.isInOneOf) oneOfMemberCount += 1;
     if (!field.isRepeated) message[field.name] = valueFromJson(field, value);
-    else if (!Array.isArray(value)) throw mismatch(field.jsonName, "an array");
+    else if (!Array.isArray(value)) throw typeMismatchError(field.jsonName, "an array");
     else message[field.name] = value.map((item) => valueFromJson(field, item));
   }
-  return oneOfMemberCount > 1 ? withOneMember(type, message) : message;
+  return oneOfMemberCount > 1 ? withSingleOneOfMember(type, message) : message;
 }
 
 /**
@@ -97,11 +97,11 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
  * every field of a struct, even those that are zero. etcd rejects that. Released versions of
  * Quorate accept it, so it must keep working.
  */
-function withOneMember(type: Message<unknown>, message: Fields): Fields {
+function withSingleOneOfMember(type: Message<unknown>, message: Fields): Fields {
   const kept =
     type === Compare
-      ? OPERANDS[(message["target"] ?? 0) as number]
-      : PRECEDENCE.find((name) => name in message);
+      ? COMPARE_OPERAND_FIELDS[(message["target"] ?? 0) as number]
+      : ONEOF_PRECEDENCE.find((name) => name in message);
   const fields = type.fields.filter(({ name, isInOneOf }) => !isInOneOf || name === kept);
   return Object.fromEntries(fields.map(({ name }) => [name, message[name]]));
 }
@@ -111,24 +111,24 @@ function valueFromJson({ type, jsonName: name }: Field, value: unknown): unknown
   if (typeof type !== "string") return enumFromJson(type, value, name);
   if (type === "bool" || type === "string") {
     const expected = type === "bool" ? "boolean" : "string";
-    if (typeof value !== expected) throw mismatch(name, `a ${expected}`);
+    if (typeof value !== expected) throw typeMismatchError(name, `a ${expected}`);
     return value;
   }
   return type === "bytes" ? bytesFromJson(value, name) : integerFromJson(type, value, name);
 }
 
-function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string): unknown {
+function integerFromJson(type: keyof typeof INTEGER_RANGES, value: unknown, name: string): unknown {
   const digits = typeof value === "number" ? String(value) : value;
   const integer = typeof digits === "string" ? parseInteger(digits) : null;
-  const [min, max] = RANGES[type];
+  const [min, max] = INTEGER_RANGES[type];
   if (integer === null || integer < min || integer > max) {
-    throw mismatch(name, "an integer in range");
+    throw typeMismatchError(name, "an integer in range");
   }
   if (type === "leaseId" || type === "memberId") {
     return integer === 0n ? null : BigInt.asUintN(64, integer).toString(16);
   }
-  const isExact = type === "watchId" && integer < 2n ** 63n;
-  if (isExact && !Number.isSafeInteger(Number(integer))) return integer;
+  const mustStayExact = type === "watchId" && integer < 2n ** 63n;
+  if (mustStayExact && !Number.isSafeInteger(Number(integer))) return integer;
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number(integer), Number.MAX_SAFE_INTEGER));
 }
 
@@ -147,7 +147,7 @@ function bytesFromJson(value: unknown, name: string): Buffer {
   const text = typeof value === "string" ? value.replaceAll(/[\r\n]/gu, "") : "?";
   const padding = BASE64.exec(text)?.[1];
   const hasValidLength = padding === "" ? text.length % 4 !== 1 : text.length % 4 === 0;
-  if (padding === undefined || !hasValidLength) throw mismatch(name, "base64");
+  if (padding === undefined || !hasValidLength) throw typeMismatchError(name, "base64");
   return Buffer.from(text, "base64");
 }
 
@@ -156,9 +156,9 @@ function enumFromJson({ values }: EnumType, value: unknown, name: string): unkno
     return value;
   }
   if (typeof value === "string" && Object.hasOwn(values, value)) return values[value];
-  throw mismatch(name, `one of ${Object.keys(values).join(", ")}`);
+  throw typeMismatchError(name, `one of ${Object.keys(values).join(", ")}`);
 }
 
-function mismatch(name: string, expected: string): EtcdError {
+function typeMismatchError(name: string, expected: string): EtcdError {
   return new EtcdError(Code.invalidArgument, `${name} must be ${expected}`);
 }

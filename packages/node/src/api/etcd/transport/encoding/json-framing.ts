@@ -23,9 +23,9 @@ const SPACE = 0x20;
 export class JsonFraming implements Framing {
   /** Set while the caller has not authenticated. A lower size limit then applies. */
   isAnonymous = false;
-  readonly #type: Message<unknown>;
+  readonly #requestType: Message<unknown>;
   readonly #declaredBytes: number;
-  readonly #valuesMax: number;
+  readonly #jsonValuesMax: number;
   readonly #queue = new ByteQueue();
   /**
    * True if the RPC takes exactly one request, and that request has not arrived yet. If the body
@@ -42,8 +42,8 @@ export class JsonFraming implements Framing {
     declaredBytes: number,
     maxTxnOps: number = LIMITS.transactionOperations.value,
   ) {
-    this.#valuesMax = fieldLimitFor(type, LIMITS.jsonValues.value, maxTxnOps);
-    this.#type = type;
+    this.#jsonValuesMax = fieldLimitFor(type, LIMITS.jsonValues.value, maxTxnOps);
+    this.#requestType = type;
     this.#awaitsRequest = takesOneRequest;
     this.#declaredBytes = declaredBytes < JSON_MAX_BYTES ? declaredBytes : JSON_MAX_BYTES;
   }
@@ -58,20 +58,20 @@ export class JsonFraming implements Framing {
   }
 
   expectedBytes(): number {
-    const scan = this.#advance();
+    const scan = this.#scanNextObject();
     if (scan === null) return 0;
     if (scan.isComplete || scan.length <= SMALL_REQUEST_BYTES) return scan.length;
     return Math.min(this.#declaredBytes, this.#maxBytes());
   }
 
   next(): Buffer | null {
-    const scan = this.#advance();
+    const scan = this.#scanNextObject();
     if (scan?.isComplete !== true) return null;
-    const text = scan.toText(this.#unread());
+    const text = scan.toText(this.#unreadBytes());
     this.#queue.skip(scan.length);
     this.#scan = null;
     this.#awaitsRequest = false;
-    const frame = this.#type.frame(fromJson(this.#type, text) as never);
+    const frame = this.#requestType.frame(fromJson(this.#requestType, text) as never);
     const message = frame.subarray(GRPC_PREFIX_BYTES);
     if (message.length > MESSAGE_MAX_BYTES) throw tooLarge(message.length);
     return copyIfView(message);
@@ -93,22 +93,22 @@ export class JsonFraming implements Framing {
     return this.isAnonymous ? ANONYMOUS_MESSAGE_MAX_BYTES : JSON_MAX_BYTES;
   }
 
-  #unread(): Buffer {
+  #unreadBytes(): Buffer {
     const { buffer, start, end } = this.#queue;
     return buffer.subarray(start, end);
   }
 
   /** Scans what has arrived of the next object. Null if it has not begun. */
-  #advance(): JsonScan | null {
+  #scanNextObject(): JsonScan | null {
     if (this.#scan === null) {
-      const start = this.#unread().findIndex((byte) => byte > SPACE);
+      const start = this.#unreadBytes().findIndex((byte) => byte > SPACE);
       this.#queue.skip(start < 0 ? this.#queue.length : start);
       if (start < 0) return null;
-      this.#scan = new JsonScan(this.#valuesMax);
+      this.#scan = new JsonScan(this.#jsonValuesMax);
     }
     const scan = this.#scan;
     const maxBytes = this.#maxBytes();
-    scan.advance(this.#unread().subarray(0, maxBytes));
+    scan.advance(this.#unreadBytes().subarray(0, maxBytes));
     if (scan.isComplete || this.#queue.length <= maxBytes) return scan;
     throw this.isAnonymous ? TOO_LARGE_FOR_ANONYMOUS : tooLarge(`over ${JSON_MAX_BYTES} of JSON`);
   }

@@ -1,13 +1,14 @@
 import { LIMITS } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 
-const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
+const [QUOTE, BACKSLASH, COMMA, OPEN_BRACE, CLOSE_BRACE, OPEN_BRACKET, CLOSE_BRACKET] =
+  Buffer.from('"\\,{}[]');
 const SPACE = 0x20;
 const COLON = 0x3a;
 
 /** A lookup table by byte value: 1 if the byte can be part of a JSON number. */
-const IN_NUMBER = new Uint8Array(256);
-for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
+const IS_NUMBER_BYTE = new Uint8Array(256);
+for (const byte of Buffer.from("0123456789+-.eE")) IS_NUMBER_BYTE[byte] = 1;
 
 /** Enough for the most deeply nested transaction, and far too shallow to overflow the call stack. */
 const DEPTH_MAX = 512;
@@ -16,17 +17,20 @@ const DEPTH_MAX = 512;
  * name than on a repeated one. `max` is over five times what any message type needs. Names are
  * counted only after the first `afterValues` values, so small requests are not checked.
  */
-const NAME_LIMIT = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
-const TOO_MANY_NAMES = invalid(
-  `quorate: a large request in JSON can have at most ${NAME_LIMIT.max} different member names: leave out the unknown ones`,
+const PROPERTY_NAME_LIMIT = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
+const TOO_MANY_NAMES = invalidArgumentError(
+  `quorate: a large request in JSON can have at most ${PROPERTY_NAME_LIMIT.max} different member names: leave out the unknown ones`,
 );
 /**
  * Numbers with at least this many characters may lose precision as a double. Shorter integers are
  * always exact.
  */
-const LONG_NUMBER_BYTES = 16;
+const LONG_NUMBER_MIN_BYTES = 16;
 
-/** Finds the end of one JSON object, and bounds what parsing it will cost. `JSON.parse` checks the rest. */
+/**
+ * Finds the end of one JSON object, and bounds what parsing it will cost. `JSON.parse` checks the
+ * rest.
+ */
 export class JsonScan {
   /**
    * The number of bytes scanned. If the input so far ends in a backslash, this also counts the
@@ -39,12 +43,12 @@ export class JsonScan {
   #valueCount = 0;
   #isInString = false;
   /** The previous byte, apart from whitespace, has opened an object or an array. */
-  #isAfterOpenBracket = false;
-  #numberBytes = 0;
+  #isAtContainerStart = false;
+  #currentNumberLength = 0;
   #longNumberCount = 0;
   /**
    * The offset at which the next property name begins, or 0 if that name is not counted toward
-   * {@link NAME_LIMIT}.
+   * {@link PROPERTY_NAME_LIMIT}.
    */
   #nameStart = 0;
   #names: Set<string> | null = null;
@@ -64,7 +68,7 @@ export class JsonScan {
    * @throws EtcdError
    */
   advance(bytes: Buffer): void {
-    if (bytes[0] !== OPEN) throw invalid("the body must be a JSON object");
+    if (bytes[0] !== OPEN_BRACE) throw invalidArgumentError("the body must be a JSON object");
     while (this.length < bytes.length && !this.isComplete) {
       if (this.#isInString) this.#skipString(bytes);
       else this.#scanByte(bytes);
@@ -94,25 +98,25 @@ export class JsonScan {
 
   #scanByte(bytes: Buffer): void {
     const byte = bytes[this.length++] ?? 0;
-    if (IN_NUMBER[byte] === 1) {
-      this.#numberBytes += 1;
+    if (IS_NUMBER_BYTE[byte] === 1) {
+      this.#currentNumberLength += 1;
     } else {
       const at = this.length - 1;
-      if (this.#numberBytes >= LONG_NUMBER_BYTES) {
-        this.#noteLongNumber(bytes, at - this.#numberBytes, at);
+      if (this.#currentNumberLength >= LONG_NUMBER_MIN_BYTES) {
+        this.#noteLongNumber(bytes, at - this.#currentNumberLength, at);
       }
-      this.#numberBytes = 0;
+      this.#currentNumberLength = 0;
     }
     if (byte <= SPACE) return;
-    const closes = byte === CLOSE || byte === CLOSE_LIST;
-    if (byte === COMMA || (this.#isAfterOpenBracket && !closes)) this.#countValue(byte);
-    if (byte === COLON && this.#nameStart > 0) this.#noteName(bytes);
-    this.#isAfterOpenBracket = byte === OPEN || byte === OPEN_LIST;
+    const closesContainer = byte === CLOSE_BRACE || byte === CLOSE_BRACKET;
+    if (byte === COMMA || (this.#isAtContainerStart && !closesContainer)) this.#countValue(byte);
+    if (byte === COLON && this.#nameStart > 0) this.#countPropertyName(bytes);
+    this.#isAtContainerStart = byte === OPEN_BRACE || byte === OPEN_BRACKET;
     this.#isInString = byte === QUOTE;
-    if (this.#isAfterOpenBracket && ++this.#depth > DEPTH_MAX) {
-      throw invalid("the body is nested too deeply");
+    if (this.#isAtContainerStart && ++this.#depth > DEPTH_MAX) {
+      throw invalidArgumentError("the body is nested too deeply");
     }
-    if (closes) this.isComplete = --this.#depth === 0;
+    if (closesContainer) this.isComplete = --this.#depth === 0;
   }
 
   #noteLongNumber(bytes: Buffer, start: number, end: number): void {
@@ -125,24 +129,24 @@ export class JsonScan {
 
   #countValue(byte: number): void {
     if (++this.#valueCount > this.#valuesMax) throw this.#tooManyValues();
-    if (this.#valueCount > NAME_LIMIT.afterValues) {
+    if (this.#valueCount > PROPERTY_NAME_LIMIT.afterValues) {
       this.#nameStart = this.length - (byte === COMMA ? 0 : 1);
     }
   }
 
   #tooManyValues(): EtcdError {
-    return invalid(
+    return invalidArgumentError(
       `quorate: a request in JSON can have at most ${this.#valuesMax} values: split it, or use gRPC`,
     );
   }
 
-  #noteName(bytes: Buffer): void {
+  #countPropertyName(bytes: Buffer): void {
     const name = bytes.toString("latin1", this.#nameStart, this.length - 1).trim();
     this.#nameStart = 0;
-    if ((this.#names ??= new Set()).add(name).size > NAME_LIMIT.max) throw TOO_MANY_NAMES;
+    if ((this.#names ??= new Set()).add(name).size > PROPERTY_NAME_LIMIT.max) throw TOO_MANY_NAMES;
   }
 }
 
-function invalid(text: string): EtcdError {
+function invalidArgumentError(text: string): EtcdError {
   return new EtcdError(Code.invalidArgument, text);
 }

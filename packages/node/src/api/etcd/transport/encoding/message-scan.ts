@@ -21,11 +21,17 @@ const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations
 const FIELDS_PER_OPERATION = 36;
 
 /**
- * The maximum number of protobuf fields or JSON values in a request of this type. It is `usualMax`,
- * unless a transaction needs more to hold `maxTxnOps` operations.
+ * The maximum number of protobuf fields or JSON values in a request of this type. It is
+ * `defaultLimit`, unless a transaction needs more to hold `maxTxnOps` operations.
  */
-export function fieldLimitFor(type: Message<unknown>, usualMax: number, maxTxnOps: number): number {
-  return type === TxnRequest ? Math.max(usualMax, FIELDS_PER_OPERATION * maxTxnOps + 3) : usualMax;
+export function fieldLimitFor(
+  type: Message<unknown>,
+  defaultLimit: number,
+  maxTxnOps: number,
+): number {
+  return type === TxnRequest
+    ? Math.max(defaultLimit, FIELDS_PER_OPERATION * maxTxnOps + 3)
+    : defaultLimit;
 }
 
 /** Returns the number of fields, with those of nested messages. @throws EtcdError */
@@ -34,20 +40,22 @@ export function countFields(
   message: Uint8Array,
   maxTxnOps: number = LIMITS.transactionOperations.value,
 ): number {
-  const scan = new Scan(message, fieldLimitFor(type, FIELDS_MAX, maxTxnOps), maxTxnOps);
+  const counter = new FieldCounter(message, fieldLimitFor(type, FIELDS_MAX, maxTxnOps), maxTxnOps);
   try {
-    scan.scanMessage(type, 0);
+    counter.scanMessage(type, 0);
   } catch (cause) {
-    throw cause instanceof EtcdError ? cause : malformed((cause as Error).message, cause);
+    throw cause instanceof EtcdError
+      ? cause
+      : malformedRequestError((cause as Error).message, cause);
   }
-  return scan.fieldCount;
+  return counter.fieldCount;
 }
 
-export function malformed(why: string, cause?: unknown): EtcdError {
+export function malformedRequestError(why: string, cause?: unknown): EtcdError {
   return new EtcdError(Code.internal, `grpc: error unmarshalling request: ${why}`, { cause });
 }
 
-class Scan {
+class FieldCounter {
   fieldCount = 0;
   readonly #reader: FieldReader;
   readonly #fieldsMax: number;
@@ -65,25 +73,27 @@ class Scan {
     const { end } = reader;
     // Counts the items of repeated fields. A transaction has three lists of at most `maxTxnOps`
     // items each.
-    let items = 0;
+    let repeatedItemCount = 0;
     while (reader.at < end) {
       const field = reader.field(type);
-      this.#count(1);
-      if (field?.isRepeated === true) items += 1;
-      if (type === TxnRequest && items > 3 * this.#maxTxnOps) throw TOO_MANY_OPERATIONS;
+      this.#countAndCheckLimit(1);
+      if (field?.isRepeated === true) repeatedItemCount += 1;
+      if (type === TxnRequest && repeatedItemCount > 3 * this.#maxTxnOps) throw TOO_MANY_OPERATIONS;
       if (field?.type instanceof Message) {
         reader.end = reader.delimitedEnd();
         this.scanMessage(field.type, depth + 1);
         reader.end = end;
       } else if (field !== undefined && reader.isPacked(field)) {
-        for (const last = reader.delimitedEnd(); reader.at < last; reader.int32()) this.#count(1);
+        for (const packedEnd = reader.delimitedEnd(); reader.at < packedEnd; reader.int32()) {
+          this.#countAndCheckLimit(1);
+        }
       } else {
-        this.#count(reader.skip(this.#fieldsMax));
+        this.#countAndCheckLimit(reader.skip(this.#fieldsMax));
       }
     }
   }
 
-  #count(fields: number): void {
+  #countAndCheckLimit(fields: number): void {
     this.fieldCount += fields;
     if (this.fieldCount <= this.#fieldsMax) return;
     const message = `quorate: a request can have at most ${this.#fieldsMax} fields, counting those of nested messages: split it`;

@@ -11,7 +11,7 @@ const CHECK_INTERVAL_MS = 100;
  * A simulated cluster for testing copied disks: an operator snapshots, clones, reverts and moves
  * its virtual machines.
  */
-export class CopySite extends SimSite {
+export class CopiedDiskSite extends SimSite {
   readonly random: SeededRandom = this.testbed.random.fork("copies");
   /** The hosts that run the members. A clone is not one of them. */
   readonly members: SimNode[] = [...this.hosts];
@@ -41,7 +41,7 @@ export class CopySite extends SimSite {
   }
 
   /** Writes `count` new keys, and lets the followers learn that they are committed. */
-  async write(count: number): Promise<void> {
+  async writeNewKeys(count: number): Promise<void> {
     for (let left = count; left > 0; left--) {
       const key = `key/${this.acknowledgedKeys.length}`;
       await this.request((client) => client.put(key, "x".repeat(400)));
@@ -74,7 +74,7 @@ export class CopySite extends SimSite {
    * simulation fails if the host follows a leader, or if its term, vote or last index differs from
    * the image's. Returns a function that stops the checking.
    */
-  forbidParticipation(host: SimNode, { disk: image }: MemberData): () => void {
+  monitorNonParticipation(host: SimNode, { disk: image }: MemberData): () => void {
     const monitor = { isOn: true };
     const check = (): void => {
       if (!monitor.isOn) return;

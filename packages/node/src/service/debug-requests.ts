@@ -17,13 +17,13 @@ import { EntryOutcomes } from "../reports/entry-outcomes.ts";
 
 type Result = ClientReply | Refusal;
 
-const ENTRIES_MAX = 100;
+const ENTRIES_PER_REPLY_MAX = 100;
 /** Limits how much of the log is decoded for one reply, because decoding delays heartbeats. */
 const DECODED_MAX_BYTES = 4 * 1024 * 1024;
-const MEASURE_MAX_MS = 10_000;
-const MEASUREMENTS_MAX = 8;
+const MEASUREMENT_DURATION_MAX_MS = 10_000;
+const CONCURRENT_MEASUREMENTS_MAX = 8;
 /** The interval of the timer whose lateness measures event loop delay. */
-const PROBE_MS = 10;
+const LOOP_DELAY_PROBE_MS = 10;
 
 const EXPIRE_TIMER_ERRORS = {
   isLeader: "a leader has no election timer; choose a follower",
@@ -34,7 +34,7 @@ const EXPIRE_TIMER_ERRORS = {
 } as const;
 
 /** Serves the requests that inspect this node or inject a fault into it. */
-export class LabRequests implements DriverObserver<KvResult> {
+export class DebugRequests implements DriverObserver<KvResult> {
   readonly #outcomes = new EntryOutcomes();
   readonly #node: ServiceDependencies;
   readonly #trace: NodeTrace | null;
@@ -51,14 +51,14 @@ export class LabRequests implements DriverObserver<KvResult> {
   }
 
   onPersisted(_batch: unknown, durationMs: number): void {
-    for (const syncs of this.#syncLatencyWindows) syncs.add(durationMs);
+    for (const syncLatencies of this.#syncLatencyWindows) syncLatencies.add(durationMs);
   }
 
   /** Injects the requested fault into this node. */
   aimFault({ requestId, fault, ttlMs }: AimFaultRequest): Result {
     const { faults } = this.#node;
     if (faults === null) return { code: "faultsNotAllowed" };
-    const message = faults.aim(fault, ttlMs);
+    const message = faults.setFault(fault, ttlMs);
     return message === null ? { type: "AimFaultReply", requestId } : { code: "invalid", message };
   }
 
@@ -71,11 +71,11 @@ export class LabRequests implements DriverObserver<KvResult> {
 
   readLog({ requestId, lastIndex, count }: ReadLogRequest): Result {
     const { driver } = this.#node;
-    const last = Math.min(lastIndex ?? Infinity, driver.view().lastLogIndex);
+    const lastIndexToRead = Math.min(lastIndex ?? Infinity, driver.view().lastLogIndex);
     const entries = [];
     let bytes = 0;
-    while (entries.length < Math.min(count, ENTRIES_MAX) && bytes < DECODED_MAX_BYTES) {
-      const entry = driver.entryAt(last - entries.length);
+    while (entries.length < Math.min(count, ENTRIES_PER_REPLY_MAX) && bytes < DECODED_MAX_BYTES) {
+      const entry = driver.entryAt(lastIndexToRead - entries.length);
       if (entry === null) break;
       bytes += entry.data.length;
       const outcome = this.#outcomes.at(entry.index);
@@ -87,31 +87,34 @@ export class LabRequests implements DriverObserver<KvResult> {
   readTrace({ requestId, bootId, position }: ReadTraceRequest): Result {
     const trace = this.#trace;
     if (trace === null) return { code: "invalid", message: "this node does not record a trace" };
-    const message = trace.whyNotSent(bootId, position);
+    const message = trace.explainIfPageTooLarge(bootId, position);
     if (message !== null) return { code: "invalid", message };
     return { type: "ReadTraceReply", requestId, ...trace.page(bootId, position) };
   }
 
   measure({ requestId, durationMs }: MeasureRequest, done: (result: Result) => void): void {
-    if (durationMs > MEASURE_MAX_MS || this.#syncLatencyWindows.size >= MEASUREMENTS_MAX) {
-      const message = `a node runs at most ${MEASUREMENTS_MAX} measurements at a time, each for at most ${MEASURE_MAX_MS} ms`;
+    if (
+      durationMs > MEASUREMENT_DURATION_MAX_MS ||
+      this.#syncLatencyWindows.size >= CONCURRENT_MEASUREMENTS_MAX
+    ) {
+      const message = `a node runs at most ${CONCURRENT_MEASUREMENTS_MAX} measurements at a time, each for at most ${MEASUREMENT_DURATION_MAX_MS} ms`;
       done({ code: "invalid", message });
       return;
     }
     const { clock, wallMs } = this.#node;
-    const syncs = new LatencyWindow();
+    const syncLatencies = new LatencyWindow();
     const endMs = clock.nowMs() + durationMs;
-    this.#syncLatencyWindows.add(syncs);
+    this.#syncLatencyWindows.add(syncLatencies);
     const probe = (loopDelayMaxMs: number | null): void => {
       const nowMs = clock.nowMs();
       if (nowMs < endMs) {
-        clock.after(PROBE_MS, () =>
-          probe(Math.max(loopDelayMaxMs ?? 0, clock.nowMs() - nowMs - PROBE_MS)),
+        clock.after(LOOP_DELAY_PROBE_MS, () =>
+          probe(Math.max(loopDelayMaxMs ?? 0, clock.nowMs() - nowMs - LOOP_DELAY_PROBE_MS)),
         );
         return;
       }
-      this.#syncLatencyWindows.delete(syncs);
-      const [syncP50Ms = null, syncMaxMs = null] = syncs.percentiles([50, 100], nowMs);
+      this.#syncLatencyWindows.delete(syncLatencies);
+      const [syncP50Ms = null, syncMaxMs = null] = syncLatencies.percentiles([50, 100], nowMs);
       done({
         type: "MeasureReply",
         requestId,

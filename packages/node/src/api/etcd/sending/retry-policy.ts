@@ -4,7 +4,7 @@ import type { EtcdError } from "@quorate/wire/etcd";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
 import { traitsOf } from "../../../service/request-traits.ts";
-import { refusalKind, RefusedError, timedOut } from "../errors.ts";
+import { refusalKind, RefusedError, timedOutError } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
 
@@ -21,7 +21,7 @@ export interface CallDeadline extends Pick<
 }
 
 /** For a request that must be completed even if its client has gone. */
-export const DETACHED: CallDeadline = {
+export const NO_DEADLINE_OR_CANCEL: CallDeadline = {
   deadlineMs: null,
   isEnded: false,
   halfClosedRequestAtMs: null,
@@ -34,8 +34,8 @@ const PAUSE_MIN_MS = 5;
 const PAUSE_MAX_MS = 50;
 
 /** Decides, after each failed attempt at one request, whether to try again and what to report if not. */
-export class Retries {
-  readonly #parts: NodeParts;
+export class RetryPolicy {
+  readonly #node: NodeParts;
   readonly #request: UnaryRequest;
   readonly #caller: Caller;
   readonly #call: CallDeadline;
@@ -44,12 +44,12 @@ export class Retries {
   /** Whether the write is in doubt: an attempt may have taken effect, or still may. */
   #mayHaveApplied = false;
 
-  constructor(parts: NodeParts, request: UnaryRequest, caller: Caller, call: CallDeadline) {
-    this.#parts = parts;
+  constructor(node: NodeParts, request: UnaryRequest, caller: Caller, call: CallDeadline) {
+    this.#node = node;
     this.#request = request;
     this.#caller = caller;
     this.#call = call;
-    this.#deadlineMs = call.deadlineMs ?? parts.clock.nowMs() + pacedMs(RETRY_MAX_MS, parts.slow);
+    this.#deadlineMs = call.deadlineMs ?? node.clock.nowMs() + pacedMs(RETRY_MAX_MS, node.slow);
   }
 
   /**
@@ -57,7 +57,7 @@ export class Retries {
    * @throws EtcdError if the request must not be retried.
    */
   async awaitRetry(reply: ErrorReply): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#node;
     const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
     // An `unauthenticated` attempt was never applied. Its reply says `unknown` only because an
     // earlier attempt might have been, and `#mayHaveApplied` already tracks earlier attempts.
@@ -77,11 +77,11 @@ export class Retries {
 
   #allowsRetry({ code, reason }: ErrorReply): boolean {
     const request = this.#request;
-    if (request.type === "Status" || this.#parts.service.isStopping) return false;
+    if (request.type === "Status" || this.#node.service.isStopping) return false;
     // A request that is served from this member's own store will not succeed soon if the member has
     // stopped applying entries. A request that is forwarded to the leader is still worth retrying.
     const isLocal = !traitsOf(request.type).usesLeadersStore;
-    if (isLocal && this.#parts.service.progress.isStuck) return false;
+    if (isLocal && this.#node.service.progress.isStuck) return false;
     // The session deduplicates retries. Once it has expired, retrying an in-doubt write in a new
     // session could apply the write twice.
     if (code === "sessionExpired") return !this.#mayHaveApplied;
@@ -104,7 +104,7 @@ export class Retries {
     const isDefinitelyRejected =
       refusalKind(reply.code) === "recorded" && reply.outcome === "notApplied";
     return this.#mayHaveApplied && !isDefinitelyRejected
-      ? timedOut()
+      ? timedOutError()
       : new RefusedError(reply, this.#caller);
   }
 }

@@ -1,9 +1,9 @@
 import type { BackupHeader } from "@quorate/wire/backup";
 import type { AnyApplication } from "../kv/application.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
-import { borrowApplication } from "../kv/application-copy.ts";
+import { preservingApplicationState } from "../kv/application-copy.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { TURN_WORK } from "../ports/work.ts";
+import { WORK_BUDGET_PER_TURN } from "../ports/work.ts";
 import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Chunks, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
@@ -13,11 +13,11 @@ import { BackupStream } from "../service/backup/backup-stream.ts";
 import type { SealedData } from "../storage/directory/seal.ts";
 
 /** Bytes processed before yielding to the event loop, so that the node stays responsive. */
-const SLICE_BYTES = 256 * 1024;
+const BYTES_PER_YIELD = 256 * 1024;
 /** The fixed cost of applying an entry, expressed in bytes and added to its size. */
 const ENTRY_COST_BYTES = 128;
 
-export interface CopyWriterOptions {
+export interface RecoveryBackupWriterOptions {
   /** The data that the node had as a member, preserved for the recovery. */
   readonly sealedData: SealedData;
   /**
@@ -36,14 +36,14 @@ export interface CopyWriterOptions {
  * the backup file. Entries not known to be committed are included, because the lost leader may have
  * acknowledged them.
  */
-export class CopyWriter {
-  readonly #options: CopyWriterOptions;
-  readonly #closed = new AbortController();
+export class RecoveryBackupWriter {
+  readonly #options: RecoveryBackupWriterOptions;
+  readonly #abortController = new AbortController();
   #currentAttempt: Promise<void> | null = null;
   #failure: Error | null = null;
   #processedBytes = 0;
 
-  constructor(options: CopyWriterOptions) {
+  constructor(options: RecoveryBackupWriterOptions) {
     this.#options = options;
   }
 
@@ -62,7 +62,7 @@ export class CopyWriter {
     const failure = this.#failure;
     this.#failure = null;
     if (failure !== null) throw failure;
-    if (this.#currentAttempt !== null || this.#closed.signal.aborted) return null;
+    if (this.#currentAttempt !== null || this.#abortController.signal.aborted) return null;
     const sizeBytes = this.#options.sealedData.copyBytes();
     if (sizeBytes === null) this.#currentAttempt = this.#attempt();
     return sizeBytes;
@@ -70,7 +70,7 @@ export class CopyWriter {
 
   /** Aborts the backup. Resolves once neither the node's old data nor the application is in use. */
   async close(): Promise<void> {
-    this.#closed.abort();
+    this.#abortController.abort();
     await this.#currentAttempt;
   }
 
@@ -78,10 +78,12 @@ export class CopyWriter {
     const { application, clock, log } = this.#options;
     try {
       if (application === null) await this.#write();
-      else await borrowApplication(application, clock, () => this.#write());
+      else await preservingApplicationState(application, clock, () => this.#write());
     } catch (error) {
       this.#failure = error instanceof Error ? error : new Error(String(error));
-      if (!this.#closed.signal.aborted) log.warn({ err: error }, "could not copy its data");
+      if (!this.#abortController.signal.aborted) {
+        log.warn({ err: error }, "could not copy its data");
+      }
     }
     this.#currentAttempt = null;
   }
@@ -92,7 +94,7 @@ export class CopyWriter {
     forceGarbageCollection();
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);
-    const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));
+    const accessChangedAtMs = await this.#applyLog(store, await this.#loadSnapshotAndLog(store));
     const accessKnownUntilMs = accessChangedAtMs ?? sealedData.snapshotTimeMs();
     const header = { ...this.#createHeader(store), accessKnownUntilMs };
     const snapshot = store.view("current");
@@ -107,7 +109,7 @@ export class CopyWriter {
     log.info({ index, revision, keys }, `copied its data up to index ${index}`);
   }
 
-  async #load(store: KvStateMachine): Promise<RecoveredState> {
+  async #loadSnapshotAndLog(store: KvStateMachine): Promise<RecoveredState> {
     const { sealedData, clock } = this.#options;
     const loading: { restorer: StateRestorer | null } = { restorer: null };
     const recovered = await sealedData.read({
@@ -131,13 +133,13 @@ export class CopyWriter {
    * Applies the entries after the snapshot. Returns the leader's time at the last change of users
    * or roles, or null if the log has no such change.
    */
-  async #applyAll(
+  async #applyLog(
     store: KvStateMachine,
     { snapshot, entries }: RecoveredState,
   ): Promise<number | null> {
     let accessChangedAtMs: number | null = null;
-    let pausedAtBytes = this.#processedBytes;
-    let pausedAtWork = store.applicationCost.work;
+    let bytesAtLastYield = this.#processedBytes;
+    let workAtLastYield = store.applicationCost.work;
     for (const entry of entries) {
       if (entry.kind !== "command") continue;
       const { access } = store;
@@ -149,19 +151,22 @@ export class CopyWriter {
       }
       this.#processedBytes += entry.data.length + ENTRY_COST_BYTES;
       const { work } = store.applicationCost;
-      if (this.#processedBytes - pausedAtBytes < SLICE_BYTES && work - pausedAtWork < TURN_WORK) {
+      if (
+        this.#processedBytes - bytesAtLastYield < BYTES_PER_YIELD &&
+        work - workAtLastYield < WORK_BUDGET_PER_TURN
+      ) {
         continue;
       }
-      pausedAtWork = work;
-      pausedAtBytes = this.#processedBytes;
+      workAtLastYield = work;
+      bytesAtLastYield = this.#processedBytes;
       await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
-      this.#closed.signal.throwIfAborted();
+      this.#abortController.signal.throwIfAborted();
     }
     return accessChangedAtMs;
   }
 
   async *#readChunks(snapshot: StateSnapshot): AsyncIterable<Uint8Array> {
-    for (let chunk; (chunk = snapshot.read(SLICE_BYTES)) !== null;) {
+    for (let chunk; (chunk = snapshot.read(BYTES_PER_YIELD)) !== null;) {
       yield chunk;
       await snapshot.fill?.(this.#options.clock);
     }
@@ -169,7 +174,7 @@ export class CopyWriter {
 
   async *#trackProgress(chunks: Chunks): AsyncIterable<Uint8Array> {
     for await (const chunk of chunks) {
-      this.#closed.signal.throwIfAborted();
+      this.#abortController.signal.throwIfAborted();
       this.#processedBytes += chunk.length;
       yield chunk;
     }
@@ -177,7 +182,7 @@ export class CopyWriter {
 
   #createHeader(store: KvStateMachine): BackupHeader {
     const { clusterId, log } = this.#options.sealedData.seal;
-    const point = {
+    const backupPoint = {
       clusterId,
       origin: log.origin,
       replaces: log.replaces,
@@ -187,7 +192,7 @@ export class CopyWriter {
       timeMs: this.#options.wallMs(),
       isStale: true,
     };
-    const stream = new BackupStream(store, point, "current");
+    const stream = new BackupStream(store, backupPoint, "current");
     stream.release();
     return stream.header;
   }

@@ -1,15 +1,15 @@
 import type { WatchEvent, WatchRequest } from "@quorate/wire";
 import { endOf, isInRange, isOneKey, keyAfter } from "./key-range.ts";
 import type { VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import { NO_SLOT } from "./version-table.ts";
 
 /**
  * The CPU budget of one step of the scan, in work units. One unit is about the cost of visiting one
  * key. See ports/work.ts.
  */
-const STEP_WORK = 20_000;
+const STEP_WORK_BUDGET = 20_000;
 /** The work of comparing one change with the range, apart from the bytes of its key. */
-const CHANGE_WORK = 4;
+const WORK_PER_CHANGE = 4;
 /**
  * Limits on the watch events that `eventsAt` reconstructs from compacted history. They must fit in
  * one message.
@@ -30,17 +30,17 @@ export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
  * later changes that lie outside the range, so that compacting those does not invalidate the
  * result.
  */
-export class IdleRange {
+export class IdleRangeScan {
   readonly #versions: VersionStore;
   readonly #range: WatchedRange;
   readonly #rangeEnd: Uint8Array | null;
   /** The revision at which the keys are read. */
-  #revision = Infinity;
+  #scanRevision = Infinity;
   /**
-   * A position in the change log. No change between {@link #revision} and this position affects the
-   * range. -1 before the first step.
+   * A position in the change log. No change between {@link #scanRevision} and this position affects
+   * the range. -1 before the first step.
    */
-  #position = -1;
+  #changeLogPosition = -1;
   /** Null once all keys are read. */
   #nextKey: Uint8Array | null = null;
   #newestChangeRevision = 0;
@@ -51,7 +51,7 @@ export class IdleRange {
    * later skips the store's summary of compacted deletes, which can report deletes that never
    * happened. Infinity unless the range is a single key that exists.
    */
-  #mayBeDeletedUntil = Infinity;
+  #lastRevisionToCheckForDeletes = Infinity;
 
   constructor(versions: VersionStore, range: WatchedRange) {
     this.#versions = versions;
@@ -69,66 +69,76 @@ export class IdleRange {
    */
   get nextRevision(): number | null {
     const { changes } = this.#versions;
-    return this.#position < changes.end ? changes.revisionAt(this.#position) : null;
+    return this.#changeLogPosition < changes.end
+      ? changes.revisionAt(this.#changeLogPosition)
+      : null;
   }
 
-  /** Whether this scan's result applies to a watch that starts at the compacted revision `start`. */
-  covers(start: number): boolean {
-    return start < this.#revision;
+  /**
+   * Whether this scan's result applies to a watch that starts at the compacted revision
+   * `startRevision`.
+   */
+  covers(startRevision: number): boolean {
+    return startRevision < this.#scanRevision;
   }
 
-  /** Whether a watch from `start` is already known to have missed a change. */
-  refutes(start: number): boolean {
-    return start < this.#newestChangeRevision || start < this.#versions.compactedDeletes.since;
+  /** Whether a watch from `startRevision` is already known to have missed a change. */
+  refutes(startRevision: number): boolean {
+    return (
+      startRevision < this.#newestChangeRevision ||
+      startRevision < this.#versions.compactedDeletes.since
+    );
   }
 
   step(): void {
     const versions = this.#versions;
-    const endWork = versions.work + STEP_WORK;
-    if (this.#isOutdated) this.#begin();
-    else this.#skipUnrelatedChanges(endWork);
+    const workLimit = versions.work + STEP_WORK_BUDGET;
+    if (this.#isOutdated) this.#restartScan();
+    else this.#skipUnrelatedChanges(workLimit);
     const from = this.#nextKey;
     if (from === null) return;
     this.#nextKey = null;
     versions.visitFrom(from, (slot) => {
-      if (this.#rangeEnd !== null && !versions.isBelow(slot, this.#rangeEnd)) return false;
+      if (this.#rangeEnd !== null && !versions.isKeyBefore(slot, this.#rangeEnd)) return false;
       this.#scanKey(slot);
-      if (versions.work < endWork) return true;
+      if (versions.work < workLimit) return true;
       this.#nextKey = keyAfter(versions.keyOf(versions.newestOf(slot)));
       return false;
     });
   }
 
   /**
-   * The events of revision `start`, or null if the watch may have missed any. Call only while
+   * The events of revision `startRevision`, or null if the watch may have missed any. Call only while
    * {@link isComplete} is true. Otherwise a delete could be overlooked: as compacted history is
    * freed, deletes move from the keys' versions into the summary of compacted deletes.
    */
-  eventsAt(start: number, request: WatchRequest): WatchEvent[] | null {
+  eventsAt(startRevision: number, request: WatchRequest): WatchEvent[] | null {
     const versions = this.#versions;
-    const puts = start === this.#newestChangeRevision ? this.#newestPuts : [];
+    const puts = startRevision === this.#newestChangeRevision ? this.#newestPuts : [];
     const bytes = puts.reduce((sum, version) => sum + versions.bytesOf(version), 0);
-    if (this.refutes(start) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) return null;
+    if (this.refutes(startRevision) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) {
+      return null;
+    }
     const changes = puts.map((version) => ({
       sub: versions.fieldsOf(version).sub,
       event: { type: "put", kv: versions.recordOf(version), prevKv: null } as WatchEvent,
     }));
-    const spans =
-      start <= this.#mayBeDeletedUntil
-        ? versions.compactedDeletes.within(this.#range.key, this.#rangeEnd)
+    const deletedKeySpans =
+      startRevision <= this.#lastRevisionToCheckForDeletes
+        ? versions.compactedDeletes.spansOverlapping(this.#range.key, this.#rangeEnd)
         : [];
-    versions.work += spans.length;
-    for (const { first, revision, sub } of spans) {
-      if (revision < start) continue;
-      if (revision > start || sub === null) return null;
-      if (!request.noDelete) changes.push({ sub, event: deleteEvent(first, revision) });
+    versions.work += deletedKeySpans.length;
+    for (const { first: firstKey, revision, sub } of deletedKeySpans) {
+      if (revision < startRevision) continue;
+      if (revision > startRevision || sub === null) return null;
+      if (!request.noDelete) changes.push({ sub, event: deleteEvent(firstKey, revision) });
     }
     const events = changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
     // Compaction has discarded the previous values. A watch that wants `prevKv` is still served if
     // every event is a put of one of two kinds. A put that created its key has no previous value. A
     // put at the requested start revision may be the client's own write from before the watch.
     const canOmitPrevKv = ({ type, kv }: WatchEvent): boolean =>
-      type === "put" && (kv.version === 1 || start === request.startRevision);
+      type === "put" && (kv.version === 1 || startRevision === request.startRevision);
     return !request.prevKv || events.every(canOmitPrevKv) ? events : null;
   }
 
@@ -137,25 +147,29 @@ export class IdleRange {
    * may have freed versions in the range.
    */
   get #isOutdated(): boolean {
-    return this.#position < this.#versions.changes.start;
+    return this.#changeLogPosition < this.#versions.changes.start;
   }
 
-  #begin(): void {
-    this.#revision = this.#versions.compactRevision;
-    this.#position = this.#versions.changes.placeOf(this.#revision + 1);
+  #restartScan(): void {
+    this.#scanRevision = this.#versions.compactRevision;
+    this.#changeLogPosition = this.#versions.changes.placeOf(this.#scanRevision + 1);
     this.#nextKey = this.#range.key;
     this.#newestChangeRevision = 0;
     this.#newestPuts = [];
-    this.#mayBeDeletedUntil = Infinity;
+    this.#lastRevisionToCheckForDeletes = Infinity;
   }
 
-  #skipUnrelatedChanges(endWork: number): void {
+  #skipUnrelatedChanges(workLimit: number): void {
     const versions = this.#versions;
     const { changes } = versions;
-    for (; this.#position < changes.end && versions.work < endWork; this.#position++) {
-      const version = changes.versionAt(this.#position);
+    for (
+      ;
+      this.#changeLogPosition < changes.end && versions.work < workLimit;
+      this.#changeLogPosition++
+    ) {
+      const version = changes.versionAt(this.#changeLogPosition);
       const key = versions.keyOf(version);
-      versions.work += CHANGE_WORK + (key.length >>> 7);
+      versions.work += WORK_PER_CHANGE + (key.length >>> 7);
       const isFiltered = this.#range.noPut && !versions.isDeletion(version);
       if (!isFiltered && isInRange(this.#range, key)) return;
     }
@@ -163,11 +177,13 @@ export class IdleRange {
 
   #scanKey(slot: number): void {
     const versions = this.#versions;
-    const version = versions.changeAt(slot, { revision: this.#revision, sub: Infinity });
-    if (version === NONE) return;
+    const version = versions.changeAt(slot, { revision: this.#scanRevision, sub: Infinity });
+    if (version === NO_SLOT) return;
     const { createRevision, modRevision, sub } = versions.fieldsOf(version);
     const isPut = !versions.isDeletion(version);
-    if (isPut && isOneKey(this.#range)) this.#mayBeDeletedUntil = sub > 0 ? createRevision : 0;
+    if (isPut && isOneKey(this.#range)) {
+      this.#lastRevisionToCheckForDeletes = sub > 0 ? createRevision : 0;
+    }
     // A watch with `noPut` ignores puts. The key's creation still counts, because a delete may have
     // preceded it.
     const isFiltered = isPut && this.#range.noPut;
@@ -175,15 +191,15 @@ export class IdleRange {
     if (revision < this.#newestChangeRevision) return;
     if (revision > this.#newestChangeRevision) this.#newestPuts = [];
     this.#newestChangeRevision = revision;
-    if (this.covers(revision)) versions.summarize(version, versions.compactedDeletes);
+    if (this.covers(revision)) versions.addDeletionToSummary(version, versions.compactedDeletes);
     if (isPut && !isFiltered && this.#newestPuts.length <= EVENTS_MAX) {
       this.#newestPuts.push(version);
     }
   }
 }
 
-function deleteEvent(text: string, modRevision: number): WatchEvent {
-  const [key, value] = [Uint8Array.from(Buffer.from(text, "latin1")), new Uint8Array(0)];
+function deleteEvent(latin1Key: string, modRevision: number): WatchEvent {
+  const [key, value] = [Uint8Array.from(Buffer.from(latin1Key, "latin1")), new Uint8Array(0)];
   const kv = { key, value, createRevision: 0, modRevision, version: 0, lease: null };
   return { type: "delete", kv, prevKv: null };
 }

@@ -20,7 +20,7 @@ interface Transfer {
  * Extends the Raft core's timeouts while a link is busy with bulk data, so that the delay is not
  * mistaken for a failed peer.
  */
-export class SlowLinks {
+export class SlowLinkTimeouts {
   readonly #core: RaftCore;
   readonly #transport: Pick<Transport, "isCongested" | "isDelivering">;
   readonly #electionTicks: number;
@@ -56,7 +56,7 @@ export class SlowLinks {
    * returns whether it did. Call it after each tick. The core aborts a transfer after one election
    * timeout (Raft dissertation §3.10), which is too short for a large entry on a slow link.
    */
-  resumeTransfer(): boolean {
+  retryTimedOutTransfer(): boolean {
     const transfer = this.#transfer;
     if (transfer === null) return false;
     const { transferTarget, peers } = this.#core.view();

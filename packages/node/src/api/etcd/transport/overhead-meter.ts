@@ -5,28 +5,28 @@
  */
 import type { Socket } from "node:net";
 import type { Clock, Timer } from "../../../ports/clock.ts";
-import { OVERHEAD } from "./limits.ts";
+import { OVERHEAD_LIMITS } from "./limits.ts";
 
 /**
  * Measures one connection's overhead: the bytes that the client sends besides request bodies. Some
  * overhead is normal, so the client earns an allowance, called credit, with each call, with each
  * response byte, and over time.
  */
-export class Overhead {
+export class OverheadMeter {
   /**
    * The bytes that the connection recently sent besides request bodies, with exponential decay.
-   * {@link credit} does not reduce this.
+   * {@link addCredit} does not reduce this.
    */
   recentBytes = 0;
   readonly #socket: Pick<Socket, "bytesRead" | "bytesWritten">;
   #allowedBytes = 0;
   /** The socket's `bytesRead` at the last check, plus the request body bytes since then. */
   #countedBytes = 0;
-  #checkedMs: number;
+  #lastCheckAtMs: number;
 
   constructor(socket: Pick<Socket, "bytesRead" | "bytesWritten">, nowMs: number) {
     this.#socket = socket;
-    this.#checkedMs = nowMs;
+    this.#lastCheckAtMs = nowMs;
   }
 
   /** Records request body bytes that have arrived. */
@@ -39,7 +39,7 @@ export class Overhead {
    * Allows the client `bytes` more of overhead, for example for a call's headers. The client can
    * spend the credit on any kind of overhead.
    */
-  credit(bytes: number): void {
+  addCredit(bytes: number): void {
     this.#allowedBytes += bytes;
   }
 
@@ -49,21 +49,23 @@ export class Overhead {
    */
   measureExcessBytes(nowMs: number): number {
     const { bytesRead, bytesWritten } = this.#socket;
-    const decayedBytes = this.recentBytes / 2 ** ((nowMs - this.#checkedMs) / OVERHEAD.halfLifeMs);
+    const decayedBytes =
+      this.recentBytes / 2 ** ((nowMs - this.#lastCheckAtMs) / OVERHEAD_LIMITS.halfLifeMs);
     this.recentBytes = Math.max(0, decayedBytes + bytesRead - this.#countedBytes);
     this.#countedBytes = bytesRead;
     // Allow one byte of input per byte written, because a client acknowledges what it reads with
     // window updates and pings.
     const netBytes = bytesRead - bytesWritten;
-    const allowedBytes = this.#allowedBytes + (nowMs - this.#checkedMs) * OVERHEAD.bytesPerMs;
-    this.#allowedBytes = Math.min(allowedBytes, netBytes + OVERHEAD.creditMaxBytes);
-    this.#checkedMs = nowMs;
+    const allowedBytes =
+      this.#allowedBytes + (nowMs - this.#lastCheckAtMs) * OVERHEAD_LIMITS.creditBytesPerMs;
+    this.#allowedBytes = Math.min(allowedBytes, netBytes + OVERHEAD_LIMITS.creditMaxBytes);
+    this.#lastCheckAtMs = nowMs;
     return netBytes - this.#allowedBytes;
   }
 }
 
 interface PolledConnection {
-  readonly overhead: Overhead;
+  readonly overhead: OverheadMeter;
   /** Connections of the same user share a limit. */
   readonly userName: string;
   disconnect(): void;
@@ -77,7 +79,7 @@ type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", numb
  * connections, so the connections of one user also share the limit `sharedMaxBytes`, which ignores
  * credit.
  */
-export class OverheadPoll {
+export class OverheadPoller {
   readonly #clock: Clock;
   readonly #limits: PollLimits;
   readonly #connections = new Set<PolledConnection>();
@@ -104,20 +106,20 @@ export class OverheadPoll {
     const { maxBytes, sharedMaxBytes, pollMs } = this.#limits;
     this.#timer = this.#clock.after(pollMs, () => this.#poll());
     const nowMs = this.#clock.nowMs();
-    let allBytes = 0;
+    let totalRecentBytes = 0;
     for (const connection of this.#connections) {
       if (connection.overhead.measureExcessBytes(nowMs) > maxBytes) connection.disconnect();
-      else allBytes += connection.overhead.recentBytes;
+      else totalRecentBytes += connection.overhead.recentBytes;
     }
-    if (allBytes <= sharedMaxBytes) return;
+    if (totalRecentBytes <= sharedMaxBytes) return;
     const quietestFirst = [...this.#connections].toSorted(
       (one, other) => one.overhead.recentBytes - other.overhead.recentBytes,
     );
-    for (const group of Map.groupBy(quietestFirst, ({ userName }) => userName).values()) {
+    for (const userConnections of Map.groupBy(quietestFirst, ({ userName }) => userName).values()) {
       // Leave the user's busiest connection out of the sum. A single connection can have a
       // legitimate reason to use all its credit, for example when many of its large calls are
       // refused.
-      const bytesExceptBusiest = group
+      const bytesExceptBusiest = userConnections
         .slice(0, -1)
         .reduce((sum, { overhead }) => sum + overhead.recentBytes, 0);
       if (bytesExceptBusiest <= sharedMaxBytes) continue;
@@ -125,7 +127,7 @@ export class OverheadPoll {
       // rest. If the total were left just below the limit, it could exceed the limit again at every
       // poll.
       let keptBytes = 0;
-      for (const connection of group) {
+      for (const connection of userConnections) {
         keptBytes += connection.overhead.recentBytes;
         if (keptBytes > sharedMaxBytes / 8) connection.disconnect();
       }

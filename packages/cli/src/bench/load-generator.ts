@@ -6,7 +6,7 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { connect } from "../connection/connect.ts";
 
 /** The largest recordable latency: one hour, in microseconds. */
-const LONGEST_US: number = 3_600 * 1e6;
+const LATENCY_MAX_US: number = 3_600 * 1e6;
 
 export interface LoadPlan {
   /** Maximum number of requests in flight. */
@@ -30,7 +30,7 @@ export interface LoadResult {
 }
 
 /** Sends requests sequentially for each client, and records their outcomes. */
-export class Load {
+export class LoadGenerator {
   readonly #plan: LoadPlan;
   readonly #latencies = new Latencies();
   #startedCount = 0;
@@ -49,14 +49,14 @@ export class Load {
   /** Calls `request` with the request number, starting at 0, and the client number. */
   async run(request: (number: number, client: number) => Promise<unknown>): Promise<LoadResult> {
     const { clients, total } = this.#plan;
-    const before = process.cpuUsage();
+    const cpuUsageAtStart = process.cpuUsage();
     const beganMs = performance.now();
-    const work = Array.from({ length: Math.min(clients, total) }, (_, client) =>
+    const clientRuns = Array.from({ length: Math.min(clients, total) }, (_, client) =>
       this.#runClient((number) => request(number, client), beganMs),
     );
-    await Promise.all(work);
+    await Promise.all(clientRuns);
     const tookMs = performance.now() - beganMs;
-    const { user, system } = process.cpuUsage(before);
+    const { user, system } = process.cpuUsage(cpuUsageAtStart);
     return {
       latencies: this.#latencies,
       failed: this.#failed,
@@ -70,11 +70,11 @@ export class Load {
     const { total, signal } = this.#plan;
     while (this.#startedCount < total) {
       signal.throwIfAborted();
-      const number = this.#startedCount;
+      const requestIndex = this.#startedCount;
       this.#startedCount += 1;
-      const dueMs = await this.#waitUntilDue(number, beganMs);
+      const dueMs = await this.#waitUntilDue(requestIndex, beganMs);
       try {
-        await request(number);
+        await request(requestIndex);
         this.#latencies.add(performance.now() - dueMs);
       } catch (error) {
         if (!(error instanceof RequestError)) throw error;
@@ -88,10 +88,10 @@ export class Load {
    * Waits until the request is due, and returns that time. Latency is measured from then, so that
    * it includes time spent queued (avoiding coordinated omission).
    */
-  async #waitUntilDue(number: number, beganMs: number): Promise<number> {
+  async #waitUntilDue(requestIndex: number, beganMs: number): Promise<number> {
     const { ratePerSecond, signal } = this.#plan;
     if (ratePerSecond === null) return performance.now();
-    const dueMs = beganMs + (number * 1_000) / ratePerSecond;
+    const dueMs = beganMs + (requestIndex * 1_000) / ratePerSecond;
     const leftMs = dueMs - performance.now();
     if (leftMs > 0) await sleep(leftMs, undefined, { signal });
     return dueMs;
@@ -102,23 +102,26 @@ export class Load {
 export class ClientPool {
   readonly #clients: readonly QuorateClient[];
 
-  /** With `spreadsAcrossNodes`, each client starts at a different node, since any node can serve reads. */
+  /**
+   * With `spreadsAcrossNodes`, each client starts at a different node, since any node can serve
+   * reads.
+   */
   constructor(
     endpoints: readonly string[],
     { connections, timeoutMs, spreadsAcrossNodes }: PoolOptions,
   ) {
     this.#clients = Array.from({ length: connections }, (_, at) => {
-      const first = spreadsAcrossNodes ? at % endpoints.length : 0;
+      const endpointIndex = spreadsAcrossNodes ? at % endpoints.length : 0;
       const clientEndpoints = spreadsAcrossNodes
-        ? endpoints.slice(first, first + 1)
+        ? endpoints.slice(endpointIndex, endpointIndex + 1)
         : [...endpoints];
       return connect({ endpoints: clientEndpoints, timeoutMs, clientName: "quorate-bench" });
     });
   }
 
-  /** The client for worker `number`, assigned round-robin. */
-  clientFor(number: number): QuorateClient {
-    const client = this.#clients[number % this.#clients.length];
+  /** The client for worker `workerIndex`, assigned round-robin. */
+  clientFor(workerIndex: number): QuorateClient {
+    const client = this.#clients[workerIndex % this.#clients.length];
     if (client === undefined) throw new RangeError("a pool needs at least one client");
     return client;
   }
@@ -140,14 +143,17 @@ interface PoolOptions {
 
 /** A compact latency histogram with an error below 0.1%. */
 export class Latencies {
-  readonly #histogram: RecordableHistogram = createHistogram({ highest: LONGEST_US, figures: 3 });
+  readonly #histogram: RecordableHistogram = createHistogram({
+    highest: LATENCY_MAX_US,
+    figures: 3,
+  });
 
   get count(): number {
     return this.#histogram.count;
   }
 
   add(tookMs: number): void {
-    this.#histogram.record(Math.min(LONGEST_US, Math.max(1, Math.round(tookMs * 1_000))));
+    this.#histogram.record(Math.min(LATENCY_MAX_US, Math.max(1, Math.round(tookMs * 1_000))));
   }
 
   /** The latency at a quantile from 0 to 1, in ms, or 0 if there are no samples. */

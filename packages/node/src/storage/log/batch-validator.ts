@@ -15,12 +15,12 @@ interface LogBounds {
  * does not change within a term (§5.2). No entry's term exceeds currentTerm, and commitIndex is
  * never beyond the end of the log.
  */
-export class BatchOrder {
+export class BatchValidator {
   #hardState: HardState;
   #beforeFirstIndex: LogIndex;
   #lastIncludedIndex: LogIndex;
   #lastIndex: LogIndex;
-  #sequence = 0;
+  #lastBatchSequence = 0;
 
   constructor(recovered: RecoveredState) {
     this.#hardState = recovered.hardState;
@@ -32,21 +32,27 @@ export class BatchOrder {
   /** @throws InvariantError if `batch` cannot follow the previous batches. */
   check(batch: PersistBatch): void {
     const { sequence, hardState } = batch;
-    assert(Number.isSafeInteger(sequence) && sequence > this.#sequence, `sequence ${sequence}`);
-    const start = this.#checkSnapshotSwitch(batch);
-    const lastIndex = this.#checkEntries(batch, start);
     assert(
-      lastIndex >= start.lastIncludedIndex,
-      `the log ends at ${lastIndex}, before its snapshot at ${start.lastIncludedIndex}`,
+      Number.isSafeInteger(sequence) && sequence > this.#lastBatchSequence,
+      `sequence ${sequence}`,
     );
-    const next = hardState ?? this.#hardState;
-    this.#checkHardState(next, lastIndex);
+    const boundsBeforeAppend = this.#checkSnapshotSwitch(batch);
+    const lastIndex = this.#checkEntries(batch, boundsBeforeAppend);
+    assert(
+      lastIndex >= boundsBeforeAppend.lastIncludedIndex,
+      `the log ends at ${lastIndex}, before its snapshot at ${boundsBeforeAppend.lastIncludedIndex}`,
+    );
+    const nextHardState = hardState ?? this.#hardState;
+    this.#checkHardState(nextHardState, lastIndex);
     const lastTerm = batch.entries.at(-1)?.term ?? 0;
-    assert(lastTerm <= next.currentTerm, `entry of term ${lastTerm} in term ${next.currentTerm}`);
-    this.#sequence = sequence;
-    this.#hardState = next;
-    this.#beforeFirstIndex = start.beforeFirstIndex;
-    this.#lastIncludedIndex = start.lastIncludedIndex;
+    assert(
+      lastTerm <= nextHardState.currentTerm,
+      `entry of term ${lastTerm} in term ${nextHardState.currentTerm}`,
+    );
+    this.#lastBatchSequence = sequence;
+    this.#hardState = nextHardState;
+    this.#beforeFirstIndex = boundsBeforeAppend.beforeFirstIndex;
+    this.#lastIncludedIndex = boundsBeforeAppend.lastIncludedIndex;
     this.#lastIndex = lastIndex;
   }
 
@@ -76,12 +82,15 @@ export class BatchOrder {
   }
 
   /** Returns the last index of the log after `batch`. */
-  #checkEntries(batch: PersistBatch, start: LogBounds): LogIndex {
+  #checkEntries(batch: PersistBatch, boundsBeforeAppend: LogBounds): LogIndex {
     const [first] = batch.entries;
-    if (first === undefined) return start.lastIndex;
+    if (first === undefined) return boundsBeforeAppend.lastIndex;
     const { index } = first;
-    assert(index > start.beforeFirstIndex, `entry ${index} is before the log's first`);
-    assert(index <= start.lastIndex + 1, `entry ${index} leaves a gap after ${start.lastIndex}`);
+    assert(index > boundsBeforeAppend.beforeFirstIndex, `entry ${index} is before the log's first`);
+    assert(
+      index <= boundsBeforeAppend.lastIndex + 1,
+      `entry ${index} leaves a gap after ${boundsBeforeAppend.lastIndex}`,
+    );
     const committed = Math.max(this.#hardState.commitIndex, this.#lastIncludedIndex);
     assert(index > committed, `entry ${index} is committed already`);
     let previous = { index: index - 1, term: 1 };
@@ -95,8 +104,8 @@ export class BatchOrder {
     return previous.index;
   }
 
-  #checkHardState(next: HardState, lastIndex: LogIndex): void {
-    const { currentTerm, votedFor, commitIndex } = next;
+  #checkHardState(nextHardState: HardState, lastIndex: LogIndex): void {
+    const { currentTerm, votedFor, commitIndex } = nextHardState;
     const before = this.#hardState;
     assert(Number.isSafeInteger(currentTerm), `currentTerm ${currentTerm}`);
     assert(Number.isSafeInteger(commitIndex), `commitIndex ${commitIndex}`);

@@ -17,12 +17,12 @@ export interface ExitHandlers {
   failDisk(error: Error): void;
 }
 
-export interface AimedFaultsOptions {
+export interface InjectedFaultsOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly log: Log;
   readonly storage: Storage;
-  readonly exits: ExitHandlers;
+  readonly exitHandlers: ExitHandlers;
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
 }
@@ -38,7 +38,7 @@ const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
  * Expiry is checked at least this often, because timers pause while the machine is suspended and a
  * fault's TTL does not.
  */
-const CHECK_INTERVAL_MS = 1000;
+const EXPIRY_CHECK_INTERVAL_MS = 1000;
 
 /**
  * The faults injected into a node. They come from two requests:
@@ -47,35 +47,35 @@ const CHECK_INTERVAL_MS = 1000;
  * - `SetFaults` replaces a set of link rules that share a TTL. These rules override aimed faults on
  * the same links.
  */
-export class AimedFaults {
+export class InjectedFaults {
   readonly gates: Gates;
   readonly disk: FaultyDisk;
-  readonly #options: AimedFaultsOptions;
+  readonly #options: InjectedFaultsOptions;
   readonly #faultsByTarget = new Map<
     string,
     { readonly fault: AimedFault; readonly endMs: number }
   >();
-  #rules: readonly LinkFault[] = [];
-  #rulesEndMs = Infinity;
+  #linkRules: readonly LinkFault[] = [];
+  #linkRulesEndMs = Infinity;
   #timer: Timer | null = null;
   #phase: "running" | "stopping" | "stopped" = "running";
 
-  constructor(options: AimedFaultsOptions) {
-    const { storage, clock, exits } = options;
+  constructor(options: InjectedFaultsOptions) {
+    const { storage, clock, exitHandlers } = options;
     this.#options = options;
-    this.disk = new FaultyDisk(storage, clock, (error) => exits.failDisk(error));
+    this.disk = new FaultyDisk(storage, clock, (error) => exitHandlers.failDisk(error));
     this.gates = new Gates((gate) => {
       this.#emit(gate, "crashInjected", "bad", `${describeFault(gate)}: now`);
-      exits.crash();
+      exitHandlers.crash();
     });
   }
 
-  get all(): AimedFault[] {
+  get activeFaults(): AimedFault[] {
     return Array.from(this.#faultsByTarget.values(), ({ fault }) => fault);
   }
 
   /** Handles an `AimFault` request. Returns the reason for rejecting it, or null. */
-  aim(fault: AimedFault | null, ttlMs: number): string | null {
+  setFault(fault: AimedFault | null, ttlMs: number): string | null {
     if (fault === null || ttlMs === 0) {
       this.#clearFaults(fault === null ? [...this.#faultsByTarget.keys()] : [targetKey(fault)]);
       return null;
@@ -86,14 +86,14 @@ export class AimedFaults {
       fault,
       endMs: this.#options.clock.nowMs() + ttlMs,
     });
-    const name = fault.kind === "disk" ? "diskFaultInjected" : "networkFaultInjected";
-    this.#emit(fault, name, "warning", `${describeFault(fault)}, on purpose`);
+    const eventKind = fault.kind === "disk" ? "diskFaultInjected" : "networkFaultInjected";
+    this.#emit(fault, eventKind, "warning", `${describeFault(fault)}, on purpose`);
     this.#apply([fault]);
     return null;
   }
 
   /** Handles a `SetFaults` request. Returns the reason for rejecting it, or null. */
-  setRules(rules: readonly LinkFault[], ttlMs: number): string | null {
+  setLinkRules(rules: readonly LinkFault[], ttlMs: number): string | null {
     const refusal = this.#checkRules(rules, ttlMs);
     if (refusal !== null) return refusal;
     const { clock, log } = this.#options;
@@ -106,7 +106,7 @@ export class AimedFaults {
   /** Clears the aimed faults, so that none delays the node's shutdown, and rejects new ones. */
   beginStop(): void {
     this.#phase = "stopping";
-    this.aim(null, 0);
+    this.setFault(null, 0);
   }
 
   /**
@@ -155,50 +155,50 @@ export class AimedFaults {
     const ended = targets.flatMap((target) => this.#faultsByTarget.get(target)?.fault ?? []);
     for (const fault of ended) {
       this.#faultsByTarget.delete(targetKey(fault));
-      const name = fault.kind === "disk" ? "diskFaultCleared" : "networkFaultCleared";
-      this.#emit(fault, name, "good", `no longer ${describeFault(fault)}`);
+      const eventKind = fault.kind === "disk" ? "diskFaultCleared" : "networkFaultCleared";
+      this.#emit(fault, eventKind, "good", `no longer ${describeFault(fault)}`);
     }
     if (ended.length > 0) this.#apply(ended);
     else this.#scheduleExpiry();
   }
 
   #apply(changed: readonly AimedFault[]): void {
-    const { all } = this;
+    const { activeFaults } = this;
     this.#scheduleExpiry();
     // Setting the link rules releases all delayed messages, so do it only if they changed.
-    if (changed.some(({ kind }) => kind === "link")) this.#setLinks();
-    this.disk.set(all.find((fault) => fault.kind === "disk") ?? null);
-    this.gates.set(all.filter((fault) => fault.kind === "gate"));
+    if (changed.some(({ kind }) => kind === "link")) this.#updateTransportFaults();
+    this.disk.set(activeFaults.find((fault) => fault.kind === "disk") ?? null);
+    this.gates.set(activeFaults.filter((fault) => fault.kind === "gate"));
   }
 
   #applyRules(rules: readonly LinkFault[], endMs: number): void {
-    this.#rules = rules;
-    this.#rulesEndMs = rules.length === 0 ? Infinity : endMs;
+    this.#linkRules = rules;
+    this.#linkRulesEndMs = rules.length === 0 ? Infinity : endMs;
     this.#scheduleExpiry();
-    this.#setLinks();
+    this.#updateTransportFaults();
   }
 
-  #setLinks(): void {
-    const linksWithRules = this.#rules.map(linkKey);
-    const aimed = this.all.filter((fault) => fault.kind === "link");
+  #updateTransportFaults(): void {
+    const linksWithRules = this.#linkRules.map(linkKey);
+    const aimedLinkFaults = this.activeFaults.filter((fault) => fault.kind === "link");
     this.#options.transport.setFaults([
-      ...this.#rules,
-      ...aimed.filter((one) => !linksWithRules.includes(linkKey(one))),
+      ...this.#linkRules,
+      ...aimedLinkFaults.filter((fault) => !linksWithRules.includes(linkKey(fault))),
     ]);
   }
 
   #scheduleExpiry(): void {
     const { clock, log } = this.#options;
     this.#timer?.cancel();
-    const nextMs = Math.min(
-      this.#rulesEndMs,
+    const nextExpiryAtMs = Math.min(
+      this.#linkRulesEndMs,
       ...Array.from(this.#faultsByTarget.values(), ({ endMs }) => endMs),
     );
-    if (nextMs === Infinity || this.#phase === "stopped") return;
+    if (nextExpiryAtMs === Infinity || this.#phase === "stopped") return;
     this.#timer = clock.after(
-      Math.max(0, Math.min(CHECK_INTERVAL_MS, nextMs - clock.nowMs())),
+      Math.max(0, Math.min(EXPIRY_CHECK_INTERVAL_MS, nextExpiryAtMs - clock.nowMs())),
       () => {
-        if (this.#rulesEndMs <= clock.nowMs()) {
+        if (this.#linkRulesEndMs <= clock.nowMs()) {
           log.warn("link faults expired");
           this.#applyRules([], Infinity);
         }
@@ -254,7 +254,7 @@ function checkGate({ message, action, direction, peer, index, commit, term }: Ga
   if (peer !== null || term !== null) {
     return `${message} is a client message, so it has no peer or term`;
   }
-  const isSent = message === "PutReply";
-  if (isSent === (direction === "to")) return null;
-  return `a node only ${isSent ? "sends" : "receives"} ${message}`;
+  const isOutgoing = message === "PutReply";
+  if (isOutgoing === (direction === "to")) return null;
+  return `a node only ${isOutgoing ? "sends" : "receives"} ${message}`;
 }

@@ -21,10 +21,10 @@ type RecoveryCommand = SimCommand<"ok" | RecoveryError>;
  * The setup of a recovery simulation: hosts that run with `auto-join`, clients that write keys, and
  * operators who run the real `quorate recover`.
  */
-export class RecoverySite extends HostGroup {
+export class RecoveryHostGroup extends HostGroup {
   readonly checks: RecoveryChecks = new RecoveryChecks();
   isWriting = true;
-  #machineCount = 0;
+  #clientAndOperatorCount = 0;
 
   constructor(
     seed: number,
@@ -45,7 +45,7 @@ export class RecoverySite extends HostGroup {
   /** Starts a client that writes a new key every `intervalMs`. */
   addWriter(intervalMs: number): void {
     const program = this.createProgram(this.hosts);
-    const writerId = this.#machineCount;
+    const writerId = this.#clientAndOperatorCount;
     program.run(async () => {
       for (let count = 0; this.isWriting; count++) {
         const key = `key/${writerId}/${count};`;
@@ -57,7 +57,7 @@ export class RecoverySite extends HostGroup {
   }
 
   createProgram(hosts: readonly SimNode[]): SimProgram {
-    const name = `client${(this.#machineCount += 1)}`;
+    const name = `client${(this.#clientAndOperatorCount += 1)}`;
     const options = { endpoints: hosts.map(({ address }) => address), timeoutMs: 2000 };
     return new SimProgram(name, this.testbed, this.testbed.random.fork(name), options);
   }
@@ -68,7 +68,7 @@ export class RecoverySite extends HostGroup {
       timeoutMs: COMMAND_TIMEOUT_MS,
     };
     return this.launch(
-      `operator${++this.#machineCount}`,
+      `operator${++this.#clientAndOperatorCount}`,
       (caller) => run({ ...caller, ...target }).then(() => "ok" as const),
       RecoveryError,
     );

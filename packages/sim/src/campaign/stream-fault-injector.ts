@@ -10,7 +10,7 @@ import type { SimStreams } from "../network/sim-streams.ts";
 import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 
 const PAUSE_MEAN_US = 400_000;
-const CUT_MEAN_US = 400_000;
+const PARTITION_MEAN_US = 400_000;
 /**
  * Number of sockets in a connection flood. It is twice the connection limit, because a node
  * tolerates some excess before it closes sockets that have not sent a handshake.
@@ -21,22 +21,22 @@ const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
  * Simulations with a short session TTL repeatedly silence a client, by pausing or partitioning it.
  * This is the mean time for which the client runs undisturbed in between.
  */
-const ACTIVE_MEAN_US = 400_000;
+const UNDISTURBED_MEAN_US = 400_000;
 
 /**
  * Injects the faults that exist only when the simulator models connections as byte streams: broken
  * connections, connection floods, and paused or partitioned clients.
  */
-export class StreamInjector {
+export class StreamFaultInjector {
   readonly #cluster: SimCluster;
   readonly #streams: SimStreams;
   readonly #clients: readonly SimLibraryClient[];
   readonly #random: SeededRandom;
-  readonly #gapMeanUs: number;
-  readonly #actions: readonly (() => void)[];
+  readonly #faultGapMeanUs: number;
+  readonly #faultActions: readonly (() => void)[];
   readonly #plan: SimulationPlan;
   readonly #silenceRandom: SeededRandom;
-  readonly #idleStreams = new Set<ByteStream>();
+  readonly #floodStreams = new Set<ByteStream>();
   #isActive = true;
 
   constructor(
@@ -49,7 +49,7 @@ export class StreamInjector {
     this.#streams = streams;
     this.#clients = clients;
     this.#random = random;
-    this.#gapMeanUs = plan.faultGapMeanUs;
+    this.#faultGapMeanUs = plan.faultGapMeanUs;
     this.#plan = plan;
     this.#silenceRandom = random.fork("silence");
     const actions: readonly (readonly [Fault, () => void])[] = [
@@ -57,9 +57,11 @@ export class StreamInjector {
       ["halfOpen", () => streams.blackholeRandomConnection()],
       ["clientPause", () => this.#pause(random.pick(clients))],
       ["strangers", () => this.#floodConnections(random.pick(cluster.nodes))],
-      ["clientCut", () => this.#cut(random.pick(clients))],
+      ["clientCut", () => this.#partitionClient(random.pick(clients))],
     ];
-    this.#actions = actions.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
+    this.#faultActions = actions
+      .filter(([fault]) => plan.faults.has(fault))
+      .map(([, action]) => action);
   }
 
   start(): void {
@@ -69,9 +71,9 @@ export class StreamInjector {
   }
 
   #injectLater(): void {
-    if (this.#actions.length === 0 || this.#clients.length === 0) return;
-    this.#afterRandomDelay(this.#gapMeanUs, () => {
-      this.#random.pick(this.#actions)();
+    if (this.#faultActions.length === 0 || this.#clients.length === 0) return;
+    this.#afterRandomDelay(this.#faultGapMeanUs, () => {
+      this.#random.pick(this.#faultActions)();
       this.#injectLater();
     });
   }
@@ -82,7 +84,7 @@ export class StreamInjector {
    */
   stop(): void {
     this.#isActive = false;
-    for (const stream of this.#idleStreams) stream.destroy();
+    for (const stream of this.#floodStreams) stream.destroy();
     for (const { process } of this.#clients) process.resume();
   }
 
@@ -97,12 +99,12 @@ export class StreamInjector {
         begin: () =>
           random.chance(0.5)
             ? client.pause()
-            : client.cut(this.#streams, this.#cluster.nodes, "both"),
+            : client.blockTraffic(this.#streams, this.#cluster.nodes, "both"),
         onEnded: () => this.#silenceLater(client),
-        isOver: () => !this.#isActive,
+        haveFaultsEnded: () => !this.#isActive,
       });
     };
-    this.#afterRandomDelay(ACTIVE_MEAN_US, action, random);
+    this.#afterRandomDelay(UNDISTURBED_MEAN_US, action, random);
   }
 
   #afterRandomDelay(meanUs: number, action: () => void, random: SeededRandom = this.#random): void {
@@ -126,17 +128,20 @@ export class StreamInjector {
       const stream = this.#streams.connect("crowd", process, { host: id, port: SIM_PORT });
       // Consume the data, because an unread stream does not report that it has closed.
       stream.on("data", () => undefined);
-      stream.once("close", () => this.#idleStreams.delete(stream));
-      this.#idleStreams.add(stream);
+      stream.once("close", () => this.#floodStreams.delete(stream));
+      this.#floodStreams.add(stream);
     }
   }
 
   /** Drops a client's requests to some nodes, their replies, or both. */
-  #cut(client: SimLibraryClient): void {
+  #partitionClient(client: SimLibraryClient): void {
     const { nodes, coverage } = this.#cluster;
     const targets = this.#random.shuffle(nodes).slice(0, this.#random.between(1, nodes.length));
     const direction = this.#random.pick(["requests", "answers", "both"] as const);
     coverage.add("clientCuts");
-    this.#afterRandomDelay(CUT_MEAN_US, client.cut(this.#streams, targets, direction));
+    this.#afterRandomDelay(
+      PARTITION_MEAN_US,
+      client.blockTraffic(this.#streams, targets, direction),
+    );
   }
 }
