@@ -34,8 +34,8 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 43,
     name: "installed-members-are-forgotten",
     file: "packages/node/src/raft/install-snapshot.ts",
-    find: "configuration }, lastIncludedIndex)",
-    replace: "configuration: state.configuration }, lastIncludedIndex)",
+    find: "configuration },\n    lastIncludedIndex",
+    replace: "configuration: state.configuration },\n    lastIncludedIndex",
   },
   {
     rule: 44,
