@@ -66,22 +66,22 @@ Type=exec
 # The archiver gets a private copy at each start. Restart it after renewing the file.
 LoadCredential=${CREDENTIALS_FILE}:${INSTALLED_FOLDER}/${CREDENTIALS_FILE}
 Environment=${ENV_DEFAULTS.join(" ")}
-# Has ARCHIVE_TARGET and the AWS_* variables, and can override the line above.
+# This file sets ARCHIVE_TARGET and the AWS_* variables, and can override the line above.
 EnvironmentFile=${INSTALLED_FOLDER}/${ENV_FILE}
 ExecStart=/usr/bin/env ${archiveCommand((variable) => `\${${variable}}`, "${CREDENTIALS_DIRECTORY}")}
 SyslogIdentifier=${SYSTEMD_UNIT_NAME}
 StateDirectory=${SYSTEMD_UNIT_NAME}
 StateDirectoryMode=0700
 
-# Holds a full backup on its way to the target, because /tmp may be in memory, and a downloaded
-# Node.js if the host's is older than 24. systemd 257 would mount it noexec.
+# Full backups are staged in this directory, because /tmp may be in memory. If the host's Node.js
+# is older than 24, a newer one is downloaded here. ExecPaths lets it run under systemd 257.
 CacheDirectory=${SYSTEMD_UNIT_NAME}
 Environment=TMPDIR=/var/cache/${SYSTEMD_UNIT_NAME} XDG_CACHE_HOME=/var/cache/${SYSTEMD_UNIT_NAME}
 ExecPaths=-/var/cache/${SYSTEMD_UNIT_NAME}
 
 Restart=always
 RestartSec=5
-# These need an operator: a wrong variable, a missing program.
+# Do not restart after exit code 2 (invalid variable) or 127 (program not found).
 RestartPreventExitStatus=2 127
 # A core dump would contain stored values and the credentials.
 LimitCORE=0
@@ -162,7 +162,7 @@ spec:
         - name: tmp
           emptyDir: {}
       containers:
-        # It has no probe: a restart would not cure a lag, and would hide it from the alert.
+        # No liveness probe: restarting a lagging archiver would not help, and would reset the lag alert.
         - name: archiver
           image: ${JSON.stringify(image)}
           command: [sh, -c, '${CONTAINER_SCRIPT}']

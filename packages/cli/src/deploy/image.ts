@@ -44,7 +44,7 @@ RUN install -d -m 1777 ${STATE_FOLDER}
 ENV QUORATED_CONFIG=${CONFIG_FOLDER}/${CONFIG_FILE}
 ENV QUORATE_CONFIG=${CONFIG_FOLDER}/${CONFIG_FILE}
 ENV QUORATED_LISTEN=0.0.0.0:${DEFAULT_PORT}
-# Compiled code, with which a node restarts in less time and memory.
+# The compile cache lets a node restart faster and with less memory.
 ENV XDG_CACHE_HOME=${STATE_FOLDER}
 USER ${IMAGE_USER_ID}:${IMAGE_USER_ID}
 EXPOSE ${DEFAULT_PORT} ${HTTP_PORT}

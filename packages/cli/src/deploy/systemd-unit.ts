@@ -58,7 +58,7 @@ After=network-online.target
 Wants=network-online.target
 # Waits for a data disk that /etc/fstab or a mount unit names, and does not start without it.
 RequiresMountsFor=/var/lib/${unit} /var/lib/private/${unit}
-# The default dependencies, except that multi-user.target does not wait for the node and its disk.
+# List systemd's default dependencies by hand, so that multi-user.target does not wait for this node.
 DefaultDependencies=no
 Requires=sysinit.target
 After=sysinit.target basic.target
@@ -92,14 +92,16 @@ BindPaths=-/var/lib/private/${unit}
 # Older versions of systemd fail to run ExecStartPre unless the credentials are optional for it.
 BindReadOnlyPaths=-/run/credentials/%n:/run/credentials/%n:norbind
 
-# Holds a downloaded Node.js if the host's is older than 24. systemd 257 would mount it noexec.
+# If the host's Node.js is older than 24, a newer one is downloaded to this directory.
+# ExecPaths lets it run under systemd 257.
 CacheDirectory=${unit}
 Environment=XDG_CACHE_HOME=/var/cache/${unit}
 ExecPaths=-/var/cache/${unit}
 
 Restart=on-failure
 RestartSec=1
-# These need an operator: the configuration, a conflict, the data directory, a missing program.
+# Do not restart after errors that an operator must fix: exit code 2 (configuration), 9 (conflict),
+# 74 (data directory) or 127 (program not found).
 RestartPreventExitStatus=2 9 74 127
 LimitNOFILE=65536
 # A core dump would contain the cluster key.
