@@ -23,8 +23,9 @@ async function loadReleasedCli(programs: ReleasedPrograms): Promise<Program> {
     addAllCommands: unknown;
   };
   return (args, surroundings) => {
-    // The releases' name for the command prefix.
-    const released = { ...surroundings, wayIn: surroundings.commandPrefix };
+    // The releases have other names for two fields.
+    const { commandPrefix, scriptPath } = surroundings;
+    const released = { ...surroundings, wayIn: commandPrefix, script: scriptPath };
     return runCommandLine(args, released, addAllCommands);
   };
 }
