@@ -27,9 +27,11 @@ import { OrderSearch, type SearchOutcome } from "./search/order-search.ts";
 import { problemForPartition, type PlacementProblem } from "./search/placement-problem.ts";
 
 /**
- * The checking methods (tiers), cheapest first. `witness` replays the recorded order, `zones`
- * compares the lifetimes of values, `search` and `justInTime` search for a valid order, and `watch`
- * checks the events of watches.
+ * The checking methods (tiers), cheapest first.
+ * - `witness` replays the operations in the order of their recorded log positions or revisions.
+ * - `zones` compares the time intervals in which each value must have been current.
+ * - `search` (depth-first) and `justInTime` are two algorithms that search for a valid order.
+ * - `watch` checks the events of watches.
  */
 const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "watch"];
 const KEYS_REPORTED_MAX = 100;
@@ -356,8 +358,9 @@ class PartitionSearch {
   }
 
   /**
-   * A search that finds no order may be wrong because of a hash collision. So a violation is
-   * reported only after an exact search has confirmed it on a smaller set of operations.
+   * The searches remember visited states by hash, so a collision can make them miss a valid order.
+   * A violation is therefore reported only after an exact search has confirmed it on a smaller set
+   * of operations.
    */
   #confirmViolation(search: OrderSearch | JustInTimeSearch, tier: Tier): void {
     const { table } = this.#compiled;

@@ -145,8 +145,9 @@ export class KeySpace {
   }
 
   /**
-   * Compare-and-swap: sets a key only if it is unchanged since `since`, which is the record that a
-   * read found, or its modRevision. Otherwise the result contains the current record.
+   * Compare-and-swap: sets a key only if it has not changed since it was read. For `since`, pass
+   * the record that was read, or its modRevision. If the key has changed, the result contains the
+   * current record.
    */
   putIfUnchanged(
     key: ByteSource,
@@ -184,8 +185,9 @@ export class KeySpace {
   }
 
   /**
-   * Runs `run` as a serializable transaction, and resolves with its result. After a conflict it
-   * runs again, so it must have no effects except through `tx`. If it throws, nothing is written.
+   * Executes the callback `run` as a serializable transaction, and resolves with its result. After
+   * a conflict the callback is called again, so it must have no effects except through `tx`. If it
+   * throws, nothing is written.
    */
   transact<Result>(
     run: (tx: Tx) => Result | Promise<Result>,
@@ -196,9 +198,9 @@ export class KeySpace {
 
   /**
    * Restores a set of keys to an earlier state, by writing their old values as new revisions. Skips
-   * locks, keys whose lease has ended, and keys that change after the revert has computed its
-   * changes. More than 100 keys or 256 KiB are written in several transactions. If it fails midway,
-   * call it again with the same `toRevision`.
+   * locks, keys whose lease has ended, and keys that are modified after the revert has planned its
+   * writes. A revert of more than 100 keys or 256 KiB uses several transactions. If the call fails
+   * midway, repeat it with the same `toRevision`.
    */
   revert(keys: Keys, options: RevertOptions): Promise<RevertResult> {
     return revert(this.#deps, keys, options).catch(rethrowToCaller);
@@ -261,7 +263,7 @@ export class KeySpace {
     return mirror(this.#deps, keys, options).catch(rethrowToCaller);
   }
 
-  /** Lists this process as an instance of `service`, for as long as it lives. */
+  /** Registers this process as an instance of `service`, for as long as the process lives. */
   register(
     service: string,
     value: ByteSource,

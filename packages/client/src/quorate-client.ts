@@ -97,9 +97,9 @@ const CAPABILITIES = [
 const FINISH_UPGRADE_OPTIONS = [...REQUEST_OPTIONS, "dryRun"];
 const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
 /**
- * Option names in these lists are used to detect typos: an unknown option that resembles one is
- * rejected. `user` is left out, so that an application can pass a configuration object that has its
- * own `users` property.
+ * The lists of option names serve to detect typos: an unknown option is rejected if it resembles a
+ * listed name. The option `user` is deliberately not listed. Otherwise, an application's
+ * configuration object with an unrelated `users` property would be rejected as a typo.
  */
 const SECURITY_OPTIONS = ["credentials", "tls", "password"];
 const CLIENT_OPTIONS = [
@@ -240,9 +240,9 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Saves a backup of the whole cluster. A file is renamed to its final name only once it is
-   * durable and verified. Rejects with a `BackupError` if the file cannot be written or fails
-   * verification. If `target` is a function, rejects with whatever it throws.
+   * Saves a backup of the whole cluster. If `target` is a path, the file gets that name only once
+   * it is durable and verified. Rejects with a `BackupError` if the file cannot be written or fails
+   * verification. If `target` is a function, rejects with whatever that function throws.
    */
   saveBackup(target: BackupTarget, options: SaveBackupOptions = {}): Promise<BackupSummary> {
     return rejectOnThrow(() => new BackupSaver(this.#calls, target, options).save());
@@ -292,8 +292,9 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Enables the newest data format in a cluster whose upgrades wait for an operator. This cannot be
-   * undone. Fails with `notUpgraded` unless every member is up and runs the new version.
+   * Enables the newest data format, in a cluster that is configured not to do so automatically
+   * after an upgrade. This cannot be undone. Fails with `notUpgraded` unless every member is up and
+   * runs the new version.
    */
   finishUpgrade(options: OrDefault<FinishUpgradeOptions> = {}): Promise<FinishUpgradeResult> {
     return rejectOnThrow(() => {
@@ -358,9 +359,10 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Replaces the link faults of the node at `endpoint` (`host:port`) with `rules` for `ttlMs`. An
-   * empty list clears them. Resolves with their duration in ms. Fails with `faultsNotAllowed`
-   * unless the node runs with `--allow-faults`.
+   * Injects network faults at the node at `endpoint` (`host:port`). `rules` replace its current
+   * faults, and expire after `ttlMs`. An empty list clears the faults. Resolves with how long the
+   * faults will last, in ms. Fails with `faultsNotAllowed` unless the node runs with
+   * `--allow-faults`.
    */
   setFaults(
     endpoint: string,

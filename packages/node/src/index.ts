@@ -1,7 +1,8 @@
 /**
  * The API for embedding a server in your own process. `startServer` runs the same server as the
- * daemon `quorated`. To build one around another state machine, combine `RaftDriver` with
- * `openStorage` and `TcpTransport`, as server/node-assembly.ts does for the key-value store.
+ * daemon `quorated`. To build a server with your own state machine, combine `RaftDriver` with
+ * `openStorage` and `TcpTransport`. For an example, see how server/node-assembly.ts does so for the
+ * key-value store.
  */
 export type { ConfigFault } from "./config/config-error.ts";
 export { ConfigError, formatConfigError } from "./config/config-error.ts";

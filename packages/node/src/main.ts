@@ -60,7 +60,10 @@ function readArguments(args: readonly string[]): CommandLine | null {
   }
 }
 
-/** Null if the node cannot tell which member it is. */
+/**
+ * Fills in this node's name and addresses. If the node cannot tell which member it is, prints the
+ * error, sets the exit code and returns null.
+ */
 async function resolveNodeName(config: NodeConfig): Promise<NodeConfig | null> {
   try {
     return await withNodeNameAndAddresses(config);
@@ -112,8 +115,8 @@ interface DaemonState {
 }
 
 /**
- * Starts the server. During a recovery from quorum loss, the server stops serving the old cluster
- * and calls `onSealed`. This function then starts the server again.
+ * Starts the server. A recovery from quorum loss seals the server, which means that it stops
+ * serving the old cluster. The `onSealed` callback then calls this function again to restart it.
  */
 async function serve(
   config: NodeConfig,
@@ -143,9 +146,9 @@ async function serve(
     });
     const server = await serverPromise;
     daemonState.server = server;
-    // Keep all bytecode. The daemon's functions are compiled at startup, so that rarely used code,
-    // such as an election, runs without delay. Without this flag, V8 would discard the bytecode of
-    // such functions again.
+    // The daemon compiles its functions at startup, so that rarely used code, such as an election,
+    // runs without delay. V8 normally discards bytecode that has not run for a while. This flag
+    // prevents that.
     setFlagsFromString("--no-flush-bytecode");
     signals.setServer(server);
     const { listenAddress: address, bootId } = server;
@@ -170,7 +173,7 @@ async function serve(
   }
 }
 
-/** Cancels the wait to become a member. If the node became one in the meantime, stops its server. */
+/** Cancels the wait to become a member. If the node has already joined, stops its server. */
 async function stopWaiting(
   membershipWait: AbortController,
   serverPromise: Promise<QuorateServer>,

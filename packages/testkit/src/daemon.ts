@@ -38,7 +38,10 @@ export interface LaunchOptions {
   readonly flags?: readonly string[];
   /** Overrides the daemon's program for this launch. */
   readonly program?: string;
-  /** The process may exit by itself, until {@link Daemon.expectNoExit} is called. */
+  /**
+   * If true, the process may exit by itself without that being reported as unexpected.
+   * {@link Daemon.expectNoExit} ends this permission.
+   */
   readonly mayExit?: boolean;
 }
 

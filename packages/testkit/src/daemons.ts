@@ -11,7 +11,7 @@ export interface DaemonsOptions {
   readonly size?: number;
   /** The daemons' program. Default: the current build. */
   readonly program?: string;
-  /** Put before the program's own command line, e.g. strace and its flags. */
+  /** Returns a wrapper command under which the daemon runs, e.g. strace and its flags. */
   readonly commandPrefix?: (id: string) => readonly string[];
   readonly flags?: readonly string[];
   readonly environment?: (id: string) => Readonly<Record<string, string>>;

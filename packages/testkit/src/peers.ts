@@ -148,7 +148,7 @@ export async function connectTo(
   return { connection, recorder };
 }
 
-/** A plain socket: for bytes that no Connection would send. */
+/** Opens a plain TCP socket, so that a test can send bytes that a `Connection` never would. */
 export async function rawSocket(t: TestContext, port: number): Promise<Socket> {
   const socket = connect({ host: "127.0.0.1", port });
   socket.on("error", () => undefined);
@@ -157,7 +157,7 @@ export async function rawSocket(t: TestContext, port: number): Promise<Socket> {
   return socket;
 }
 
-/** A server of plain sockets. */
+/** Starts a plain TCP server, which passes each accepted socket to `onSocket`. */
 export async function rawServer(
   t: TestContext,
   onSocket: (socket: Socket) => void,
@@ -179,7 +179,7 @@ export async function rawServer(
   return { server, address: `127.0.0.1:${bound.port}` };
 }
 
-/** Everything that a plain socket receives until its other side ends it. */
+/** Collects and decodes the messages that arrive on `socket`, until it closes. */
 export async function messagesUntilEnd(socket: Socket): Promise<WireMessage[]> {
   const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   const messages: WireMessage[] = [];

@@ -31,8 +31,8 @@ const ALLOWED_VARIABLES: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Set in the environment once it is isolated. A child process that inherits it skips the isolation,
- * and so keeps any variables that a test has passed to it.
+ * This variable is set once the environment has been isolated. A child process that inherits the
+ * variable does not isolate its environment again, and so keeps whatever a test has passed to it.
  */
 const ISOLATED_MARKER_VARIABLE = "QUORATE_PRIVATE_ENVIRONMENT";
 

@@ -87,8 +87,8 @@ export function testWithRelease(
 }
 
 /**
- * The client library of a release. It is typed as the current one, so call only what that release
- * had.
+ * Imports the client library of an old release. The result has the type of the current library, so
+ * take care to call only methods that existed in that release.
  */
 export async function releasedLibrary({ client }: ReleasedPrograms): Promise<typeof Library> {
   return (await import(client)) as typeof Library;

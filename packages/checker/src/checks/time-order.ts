@@ -47,8 +47,8 @@ interface OrderCheck {
   readonly positionOf: PositionOf;
   readonly problem: ViolationProblem;
   /**
-   * The checking method that a violation is attributed to. `witness` is the method that uses the
-   * order reported by the cluster.
+   * Which checking method found the violation. `witness` means verifying the order that the cluster
+   * reported, instead of searching for a valid order.
    */
   readonly tier: Tier;
   readonly positionLabel: string;

@@ -77,8 +77,8 @@ function keyIndexesOf({ table }: CompiledHistory, opId: number): number[] {
 }
 
 /**
- * The operations that are not in `opIds` but wrote a value that one of `opIds` observed, sorted by
- * call time.
+ * Finds the operations that wrote the values which the operations in `opIds` observed. The result
+ * excludes `opIds` themselves, and is sorted by call time.
  */
 function findWriters(compiled: CompiledHistory, opIds: readonly number[]): number[] {
   const { table, partitions } = compiled;
@@ -160,7 +160,7 @@ function describeFinalState(
 }
 
 /**
- * Describes the value with the numeric ID `value`. The table holds only such IDs, so the bytes are
+ * Describes a value, given its numeric ID. The operation table stores only IDs, so the bytes are
  * taken from an operation that wrote the value.
  */
 function describeValue(

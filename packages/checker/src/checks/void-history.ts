@@ -89,9 +89,9 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
 }
 
 /**
- * Finds the earliest read of a value that was never written, and returns its operation ID, or -1.
- * This is called a phantom read. The linearizability search would also reject such a read, but only
- * after trying every order.
+ * Finds the earliest phantom read, which is a read of a value that was never written. Returns its
+ * operation ID, or -1 if there is none. The linearizability search would also reject such a read,
+ * but only after trying every order of the operations.
  */
 export function findPhantomRead(compiled: CompiledHistory, partition: Partition): number {
   const { table, operations } = compiled;
@@ -131,9 +131,9 @@ function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Ar
 }
 
 /**
- * Detects a store that started with contents that the history does not declare. The sign is a
- * phantom read that began before any write to its key had completed. Returns a `void` verdict in
- * that case, and otherwise null.
+ * Detects that the store held data at the start which the history does not declare. This is assumed
+ * if the phantom read `phantomOpId` began before any write to its key had completed. Returns a
+ * `void` verdict in that case, and otherwise null.
  */
 export function findNonEmptyStart(
   compiled: CompiledHistory,

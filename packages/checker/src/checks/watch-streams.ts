@@ -36,17 +36,17 @@ interface Change {
 type SuccessfulWatch = Extract<Operation, { readonly outcome: "ok"; readonly op: WatchOperation }>;
 
 /**
- * Checks every stream against the store's revisions, which number the changes in order. Log
+ * Checks every watch stream against the store's revisions, which number the changes in order. Log
  * positions are not needed. Each stream must be:
- * - ordered: revisions start at `fromRevision` and never decrease;
- * - unique: no change is delivered twice;
- * - genuine: the key is in the range, an operation called before the stream ended wrote that value,
- *   and no reply or other stream reports a different change for that key and revision;
- * - gapless: it has every change in its range that a reply or another stream reports, from
- *   `fromRevision` to its last revision (or `throughRevision`). So nothing is missing between a
- *   stream and one that resumes right after it.
- *
- * A missed change that no reply or other stream reports cannot be detected.
+ * - Ordered: revisions start at `fromRevision` and never decrease.
+ * - Unique: no change is delivered twice.
+ * - Genuine: each event's key is in the watched range, and a client requested that write before the
+ * stream ended. No reply or other stream reports a different change for that key and revision.
+ * - Gapless: the stream has every known change in its range, from `fromRevision` to its last
+ * revision (or `throughRevision`). So nothing is missing between a stream and one that resumes
+ * right after it.
+ * A change is known if a reply or another stream reports it. Other missed changes cannot be
+ * detected.
  */
 export function findWatchViolation(history: History): WatchViolation | null {
   const streams = history.operations.filter(isSuccessfulWatch);

@@ -119,7 +119,7 @@ export function revisionPosition(table: OperationTable): PositionOf {
   return (opId) => table.revision[opId] ?? NO_REVISION;
 }
 
-/** The log position of an operation. */
+/** Uses an operation's position in the log. */
 export function logPosition(table: OperationTable): PositionOf {
   return (opId) => table.position[opId] ?? -1;
 }

@@ -32,9 +32,10 @@ const NO_OP_ID = -1;
 /**
  * Decides whether one key's history is linearizable, if it has only reads and unconditional puts of
  * unique values (Gibbons & Korach, "Testing shared memories", 1997).
- * Each value has a zone: the interval between the earliest end time and the latest call time of its
- * write and reads. If the earliest end comes first, the zone is "forward", and the key must hold
- * the value throughout. Otherwise the zone is "backward", and one instant in it is enough.
+ * Take the operations that write or read one value. The value's zone is the interval between their
+ * earliest end time and their latest call time. If the earliest end comes first, the zone is
+ * "forward", and the key must hold the value throughout the zone. Otherwise the zone is "backward",
+ * and the key need only hold the value at one instant in the zone.
  * The history is linearizable if and only if no read ends before its write begins, no two forward
  * zones overlap, and no backward zone lies within a forward one.
  */
@@ -121,7 +122,8 @@ function tryAddToZone(zone: Zone, table: OperationTable, opId: number): boolean 
   const end = table.endTime[opId] ?? 0;
   const call = table.callTime[opId] ?? 0;
   // If a read and the write end at the same time, record the read. A write with an unknown outcome
-  // only borrows the end time of the read that observed it, so the read is the real evidence.
+  // has no end time of its own, and is given that of the read that observed it. So the read is the
+  // operation to show in a violation report.
   if (end < zone.firstEnd || (end === zone.firstEnd && table.readOnly[opId] === 1)) {
     zone.firstEnd = end;
     zone.firstEndOpId = opId;

@@ -34,7 +34,10 @@ export interface CasOperation {
   readonly value: HistoryBytes;
 }
 
-/** True if the key has exactly this value or modRevision. Null and 0 match a missing key. */
+/**
+ * True if the key has exactly this value or modRevision. A missing key matches `value: null` and
+ * `revision: 0`.
+ */
 export type Compare =
   | { readonly key: HistoryBytes; readonly value: HistoryBytes | null }
   | { readonly key: HistoryBytes; readonly revision: number };

@@ -9,8 +9,8 @@ interface ValueUsage {
   /** For each value, the earliest end time of a completed operation that observed it, or Infinity. */
   readonly firstReadEnd: Float64Array;
   /**
-   * For each key, whether a write could explain some result even though nobody read its value. That
-   * is so if a result requires only that the key exists, or that it does not have a given value.
+   * For each key, whether some result may depend on a write whose value nobody read. For example,
+   * the result shows only that the key exists, or that the key does not have a given value.
    */
   readonly anyWriteMatters: Uint8Array;
   /** For each key, whether a completed operation saw that the key is absent. */
@@ -19,11 +19,12 @@ interface ValueUsage {
 
 /**
  * Simplifies indeterminate writes (those with an unknown outcome) before the linearizability
- * search. Each could take effect at any later time or never, which makes the search explode. Two
- * simplifications cannot change the verdict:
- * - A completed operation observed a value that only this write wrote. The write then took effect
- * before that operation returned, so it gets that end time and is marked `required`.
- * - Its value was never observed, and it can explain no other result. The write is then dropped.
+ * search. Each could take effect at any later time or never, which makes the search explode. There
+ * are two rules, and neither changes the verdict:
+ * - If a completed read saw a value that only this write wrote, the write took effect before the
+ * read returned. The write gets the read's end time, and is marked `required` (it must have
+ * happened).
+ * - If nobody saw the write's value, and no other result can depend on the write, it is dropped.
  */
 export function boundIndeterminateWrites(compiled: CompiledHistory, partition: Partition): void {
   const { table } = compiled;
@@ -46,7 +47,7 @@ export function boundIndeterminateWrites(compiled: CompiledHistory, partition: P
       table.required[opId] === 0 &&
       (tookOtherBranch || hasOnlyUnobservedWrites(table, opId, partition, usage))
     ) {
-      // An end before the call marks the operation as left out of every search.
+      // An end time of -Infinity excludes the operation from every search.
       table.endTime[opId] = -Infinity;
     }
   }

@@ -141,9 +141,9 @@ function keyIndexOfOperation({ op, ...rest }: Operation, groups: KeyGroups): num
 const REVISION_MAX: number = 2 ** 31 - 2;
 
 /**
- * Returns a function that maps each revision to a 32-bit number, preserving their order. It is the
- * identity if all revisions fit, and otherwise gives the revision's rank among those in the
- * history.
+ * Returns a function that maps each revision to a 32-bit number, preserving their order. If all
+ * revisions fit in that range, they are left unchanged. Otherwise each maps to its position in the
+ * sorted list of the history's revisions.
  */
 function rankRevisions(
   operations: readonly Operation[],

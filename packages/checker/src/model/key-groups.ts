@@ -6,9 +6,9 @@ interface RangeRead {
   readonly from: HistoryBytes;
   readonly to: HistoryBytes | null;
   /**
-   * The ID of the first key that the range read returned, or -1 if it returned none. It is used to
-   * put the returned keys in the range's group, even if a faulty store returned keys outside the
-   * range.
+   * The ID of the first key that the range read returned, or -1 if it returned none. A faulty store
+   * may return keys outside the range. This ID is used to merge the returned keys into the range's
+   * group even then.
    */
   readonly firstKeyId: number;
 }

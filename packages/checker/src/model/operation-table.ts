@@ -6,7 +6,10 @@
 
 /** A guard (a read or a precondition): the key must have the access's value and revision. */
 export const ACCESS_MATCH = 0;
-/** A failed condition: at least one of the operation's accesses of this kind must not match. */
+/**
+ * Part of a condition that was reported as false. Among an operation's accesses of this kind, at
+ * least one must differ from its key's state.
+ */
 export const ACCESS_MISMATCH = 1;
 /** The key is set to this value. */
 export const ACCESS_WRITE = 2;
@@ -28,8 +31,8 @@ export const NO_REVISION = -1;
 
 /**
  * Encodes a revision that is only known to be greater than `bound`. The result is negative, which
- * distinguishes it from an exact revision. An absent key's revision always has this form: if the
- * key is created again, its revision must exceed all that it had before.
+ * distinguishes it from an exact revision. An absent key's revision always has this form, because a
+ * key that is created again gets a higher revision than it ever had.
  */
 export function unknownRevisionAbove(bound: number): number {
   return -1 - bound;
@@ -124,10 +127,10 @@ export class OperationTable {
   }
 
   /**
-   * Applies an operation to the state in `values` and `revisions`, whose element 0 belongs to the
-   * key `firstKeyIndex`. Keys with unknown values take the values that the operation observed.
-   * Returns false if the state does not allow the operation. The arrays may then be partly updated,
-   * and must not be used.
+   * Applies an operation to the state in `values` and `revisions`. These arrays have one element
+   * per key, starting with the key at index `firstKeyIndex`. Keys with unknown values take the
+   * values that the operation observed. Returns false if the state does not allow the operation.
+   * The arrays may then be partly updated, and must not be used.
    */
   apply(opId: number, values: Int32Array, revisions: Int32Array, firstKeyIndex: number): boolean {
     const end = this.firstAccess[opId + 1] ?? 0;

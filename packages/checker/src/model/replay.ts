@@ -15,8 +15,9 @@ export interface ReplayOperations {
 }
 
 /**
- * An inserted write may itself be valid only after another write is inserted. This limits the depth
- * of that recursive search.
+ * The depth limit of the search for writes to insert. The replay inserts a write without a position
+ * just before an operation that needs its effect. That write may in turn need an earlier write, so
+ * the search is recursive.
  */
 const INSERTION_DEPTH_MAX = 3;
 /**
@@ -205,8 +206,8 @@ export class Replay {
     const opIds = [...candidates];
     const readByOp = opIds.filter((one) => this.#isReadBy(one, opId));
     const notReadByOp = opIds.filter((one) => !this.#isReadBy(one, opId));
-    // Writes whose values other operations observe are tried last, because those operations will
-    // need them.
+    // If another operation reads a write's value, try that write last, because the other operation
+    // will need it.
     const optional = notReadByOp.filter((one) => table.required[one] === 0);
     const observed = notReadByOp.filter((one) => table.required[one] === 1);
     return [...readByOp, ...optional, ...observed].slice(0, CANDIDATE_WRITES_MAX);

@@ -24,8 +24,8 @@ import {
 } from "./operation-table.ts";
 
 /**
- * A condition on a key. `value` is the number of an interned value, or ABSENT, or PRESENT for any
- * value. `revision` is NO_REVISION if any revision matches.
+ * A condition on a key. `value` is an id from `internValue`, or ABSENT if the key must not exist,
+ * or PRESENT if it may have any value. `revision` is NO_REVISION if any revision matches.
  */
 interface KeyCondition {
   readonly value: number;
@@ -34,18 +34,22 @@ interface KeyCondition {
 
 /**
  * Adds a history's operations to the table that the linearizability search works on. Each operation
- * becomes a list of accesses: conditions on a key, or writes to it. A result that no state could
- * explain becomes the condition IMPOSSIBLE, which never matches.
+ * becomes a list of accesses. An access is either a condition on a key or a write to a key. If an
+ * operation's result cannot be correct in any state, the operation gets the condition IMPOSSIBLE,
+ * which never matches.
  */
 export class TableBuilder {
   readonly #table: OperationTable;
   readonly #keyGroups: KeyGroups;
   /**
-   * Maps a revision to its rank, the 32-bit number that the table stores in its place. Ranks sort
-   * in the same order as their revisions.
+   * The table has only 32 bits for a revision, so it stores a smaller number instead, called the
+   * rank. This function returns that number. Ranks sort in the same order as their revisions.
    */
   readonly #rankOf: (revision: number) => number;
-  /** Values are numbered per key, so a value's number also identifies its key. */
+  /**
+   * Assigns an id to each distinct pair of key and value. Equal values of different keys get
+   * different ids.
+   */
   readonly #values = new StringInterner();
 
   constructor(table: OperationTable, groups: KeyGroups, rankOf: (revision: number) => number) {
@@ -148,7 +152,8 @@ export class TableBuilder {
     if (value !== ABSENT || answer.deleted !== undefined) {
       this.#recordRevision(opId, answer.revision);
     }
-    // A delete that found no key is a read that reports the store's revision.
+    // A delete that found no key changed nothing, so it counts as a read. Its reply has the store's
+    // current revision, not a new one.
     if (answer.deleted === false) table.readOnly[opId] = 1;
   }
 

@@ -103,10 +103,11 @@ interface TimelineRow {
 
 /**
  * Draws operations as a table, each with a bar from its call to its return. Overlapping operations
- * may have happened in either order. `✗` marks the culprit, the operation that cannot be ordered.
- * `·` marks the `writers`, which wrote values that the operations read. Bars preserve the order of
- * calls and returns but are not to scale, and end in `▸` if the operation never returned. Times are
- * in µs since the first call.
+ * may have happened in either order. Bars preserve the order of calls and returns, but are not to
+ * scale. Times are in µs since the first call.
+ * - `✗` marks the `culprit`: the operation that fits in no valid order.
+ * - `·` marks the `writers`: additional operations that wrote the values read by `operations`.
+ * - `▸` ends the bar of an operation that never returned.
  */
 function drawTimeline(
   operations: readonly Operation[],

@@ -21,9 +21,9 @@ interface Candidate {
 
 /**
  * Searches for a linearization with Lowe's just-in-time algorithm. It walks through the history's
- * calls and returns in time order. To "place" an operation is to append it to a partial
- * linearization. At each return, the search keeps every partial linearization in which that
- * operation can be placed.
+ * calls and returns in time order. When an operation returns, the search keeps only the partial
+ * linearizations that can include that operation. Appending an operation to a partial linearization
+ * is called "placing" it.
  * Memory use depends on the number of concurrent operations, not on the total. The search is
  * resumable.
  */
@@ -69,8 +69,11 @@ export class JustInTimeSearch {
   }
 
   /**
-   * Searches for about `stepsMax` more steps. Returns `order` if a linearization exists, `none` if
-   * none does, `more` if the steps ran out, and `noRoom` at a memory limit.
+   * Searches for about `stepsMax` more steps. Returns:
+   * - `order`: a linearization exists.
+   * - `none`: no linearization exists.
+   * - `more`: the steps ran out; call again to continue.
+   * - `noRoom`: a memory limit was reached.
    */
   run(stepsMax: number): SearchOutcome {
     const stepLimit = this.steps + stepsMax;
@@ -139,8 +142,8 @@ export class JustInTimeSearch {
       if (state === INVALID_STEP) continue;
       const extendedCandidate = withBit(candidate, bit, state);
       if (!this.#checkAndMarkVisited(extendedCandidate)) pending.push(extendedCandidate);
-      // This read is valid now and changes nothing, so placing it first rules out no order. Skip
-      // the alternatives.
+      // A read that is valid now does not change the state, so it is always safe to place next. In
+      // that case, the other open operations need not be tried here.
       const { opIds, table } = this.problem;
       if (state === candidate.state && table.readOnly[opIds[opIndex] ?? 0] === 1) return true;
       if (this.#visited.size > CANDIDATES_MAX) return false;
@@ -166,9 +169,9 @@ export class JustInTimeSearch {
   }
 
   /**
-   * Whether the rules for operations with an unknown outcome allow placing this operation.
-   * Interchangeable writes are tried in one fixed order, and at most one branch of a transaction
-   * may be placed.
+   * Whether this operation may be placed next. Only operations with an unknown outcome are
+   * restricted: interchangeable writes must be placed in one fixed order, and at most one branch of
+   * a transaction may be placed.
    */
   #mayPlace(candidate: Candidate, opIndex: number): boolean {
     const { required, predecessorOf, otherBranch } = this.problem;

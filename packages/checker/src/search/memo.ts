@@ -3,9 +3,9 @@ export const MEMO_SLOTS_MAX: number = 2 ** 24;
 
 /**
  * Remembers the positions that a linearizability search has already tried. A position is a set of
- * linearized operations and the resulting state. It is stored as a 53-bit hash (Zobrist hashing:
- * one random word per operation). A collision makes the search skip valid orders, so a failed
- * search must be confirmed with {@link ExactMemo}.
+ * linearized operations and the resulting state. Each position is stored as a 53-bit hash (Zobrist
+ * hashing: the XOR of a random word for each operation). A hash collision can make the search skip
+ * a valid order. So if no valid order is found, the search must be repeated with {@link ExactMemo}.
  */
 export class HashMemo {
   readonly #slotsMax: number;
@@ -22,8 +22,8 @@ export class HashMemo {
   }
 
   /**
-   * Adds an entry, or returns false if it was already present. `high` and `low` are the two 32-bit
-   * halves of the operation set's hash.
+   * Adds a position, or returns false if it was already present. `high` and `low` are the two
+   * 32-bit halves of the operation set's hash.
    */
   add(state: number, high: number, low: number): boolean {
     const stateHash = Math.imul(state + 1, 0x9e3779b1);
@@ -61,7 +61,7 @@ export class HashMemo {
 
 const EXACT_ENTRIES_MAX = 1_000_000;
 
-/** Like {@link HashMemo}, but stores whole entries, so there are no collisions. */
+/** Like {@link HashMemo}, but stores whole positions instead of hashes, so there are no collisions. */
 export class ExactMemo {
   readonly #entries = new Set<string>();
 
@@ -70,8 +70,8 @@ export class ExactMemo {
   }
 
   /**
-   * Adds an entry, or returns false if it was present. `opSetKey` must uniquely identify the set of
-   * linearized operations.
+   * Adds a position, or returns false if it was already present. `opSetKey` must uniquely identify
+   * the set of linearized operations.
    */
   add(state: number, opSetKey: string): boolean {
     const entry = `${state} ${opSetKey}`;

@@ -23,6 +23,8 @@ interface OrderSearchOptions {
  * resumable.
  * To "place" an operation is to append it to the order. Required operations are known to have taken
  * effect, and must all be placed. Optional ones may be left out.
+ * `problem.events` lists the calls and returns in time order. Operation i's call is encoded as `i`,
+ * and its return as `~i`.
  */
 export class OrderSearch {
   readonly problem: PlacementProblem;
@@ -39,8 +41,8 @@ export class OrderSearch {
   /** For each value, how many unplaced operations must read it, and how many may write it. */
   readonly #valueDemand: RemainingValueUses;
   /**
-   * Two random words per operation. XORing those of the placed operations gives a hash of that set
-   * (Zobrist hashing).
+   * Two random 32-bit words per operation. The XOR of all placed operations' words is a hash of the
+   * set of placed operations (Zobrist hashing).
    */
   readonly #zobristHigh: Int32Array;
   readonly #zobristLow: Int32Array;
@@ -73,10 +75,12 @@ export class OrderSearch {
   #longestOrderEvent = -1;
 
   /**
-   * `memo` selects how visited search states are remembered: `exact` stores them in full, and a
-   * number stores their hashes in that many slots (a power of two).
+   * `memo` selects how visited search states are remembered. With `"exact"`, they are stored in
+   * full. With a number, which must be a power of two, only their hashes are stored, in a table of
+   * that size.
    * With `looksAhead`, an order is abandoned as soon as it overwrites a value that a later
-   * operation must read. Otherwise it fails only when the search reaches that read.
+   * operation must read. Without that option, the order fails only when the search reaches the
+   * read.
    */
   constructor(
     problem: PlacementProblem,
@@ -165,7 +169,11 @@ export class OrderSearch {
     return state === this.#state && required[opIndex] === 0 ? INVALID_STEP : state;
   }
 
-  /** Whether an optional operation is worth trying. */
+  /**
+   * Whether an optional operation is worth trying. Interchangeable writes are tried in one fixed
+   * order (`predecessorOf`). A transaction with an unknown outcome is listed once per branch, and
+   * only one branch may be placed (`otherBranch`).
+   */
   #isWorthTrying(opIndex: number): boolean {
     const { opIds, predecessorOf, otherBranch, isInitialStateUnknown } = this.problem;
     if (isInitialStateUnknown && this.#writesOnlyUnknownKeys(opIds[opIndex] ?? 0)) return false;
@@ -285,8 +293,8 @@ export class OrderSearch {
     if (reachedEvent === this.#longestOrderEvent && this.#depth <= this.#longestOrder.length) {
       return;
     }
-    // Large problems do not record the best order, because copying it would cost more than the
-    // search.
+    // Do not record the longest order for a large problem, because copying the order would cost
+    // more than the search.
     if (this.problem.opIds.length > 4096) return;
     this.#longestOrderEvent = reachedEvent;
     this.#longestOrder = this.#stackOpIndex.slice(0, this.#depth);

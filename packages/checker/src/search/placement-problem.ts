@@ -38,8 +38,8 @@ export interface PlacementProblem {
    */
   readonly predecessorOf: Int32Array;
   /**
-   * 1 if the operation is an optional write whose value is never read. Its only possible use is to
-   * overwrite the previous value.
+   * 1 if the operation is a write that may be left out of the order, and whose value is never read.
+   * Placing such a write helps only when the key's previous value needs to be overwritten.
    */
   readonly writesUnreadValue: Uint8Array;
   /** For each value in the partition: 1 if some operation's read or condition depends on that value. */

@@ -25,9 +25,9 @@ const STEPS_PER_LARGE_SEARCH = 5_000_000;
 const TOTAL_STEPS_MAX = 15_000_000;
 const SEARCHES_MAX = 2_000;
 /**
- * How many operations before a suspect are searched for a contradiction. The checker first replays
- * the operations in the order that the cluster reported. The suspect is the operation at which that
- * replay failed.
+ * The checker first replays the operations in the order that the cluster reported. If that replay
+ * fails at an operation, that operation is the "suspect". Up to this many operations before it are
+ * searched for a contradiction.
  */
 const SUSPECT_OPS_MAX = 4_096;
 const STEPS_PER_SUSPECT = 20_000;
@@ -61,6 +61,7 @@ export function smallestViolatingWindow(
 
 class Shrinker {
   readonly #compiled: CompiledHistory;
+  /** The group of keys that is being checked, with its operations. */
   readonly #partition: Partition;
   #steps = 0;
   #searches = 0;
@@ -160,15 +161,19 @@ class Shrinker {
   }
 
   /**
-   * Whether the operation succeeded. Only such operations are required here. One with an unknown
-   * outcome stays optional, because shrinking may drop the read that proves it happened.
+   * Whether the operation succeeded. Only successful operations are ever marked `required`. An
+   * operation with an unknown outcome stays optional even if a read proves that it happened,
+   * because shrinking may drop that read.
    */
   #isCompleted(opId: number): boolean {
     const { operations, table } = this.#compiled;
     return operations[table.historyIndex[opId] ?? -1]?.outcome === "ok";
   }
 
-  /** Drops early operations, if the rest has no order from any start state. */
+  /**
+   * Drops early operations, provided that the remaining ones have no valid order, whatever state
+   * they start from.
+   */
   #shortestSuffix(
     prefix: readonly ChosenOperation[],
     opsMax = Infinity,

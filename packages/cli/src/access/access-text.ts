@@ -85,8 +85,8 @@ export function userJson(user: UserInfo): Record<string, JsonValue> {
 }
 
 /**
- * The user's individually recorded certificates. Leaves out the special records that a restore adds
- * to cover a whole period (see `unrecordedPeriods`).
+ * The records of the user's individual certificates. Leaves out the placeholders that a restore
+ * adds, each of which stands for all certificates issued in some period (see `unrecordedPeriods`).
  */
 export function recordedCertificates({ certificates }: UserInfo): UserCertificate[] {
   return certificates.filter((record) => periodOfRecord(record) === null);

@@ -8,7 +8,7 @@ import { readS3Settings } from "./s3-settings.ts";
 import type { ArchiveTarget } from "./target.ts";
 
 export interface TargetOptions extends Pick<S3Options, "failsFast"> {
-  /** Has the `AWS_*` and proxy variables. */
+  /** The environment from which the `AWS_*` and proxy variables are read. */
   readonly environment: Environment;
   /** Ends the calls in flight, and fails later ones. */
   readonly signal?: AbortSignal;
@@ -35,9 +35,9 @@ const MISTYPED_ADDRESS_PATTERNS = [
 ];
 
 /**
- * Whether the folder contains archived backups. An archive is laid out as
+ * Whether the folder contains archived backups. Full backups are stored in
  * ROOT/CLUSTER/GENERATION/full, with a new generation after each restore or recovery. `folder` may
- * be at any of the first three levels.
+ * be the ROOT, CLUSTER or GENERATION directory.
  */
 function holdsArchive(folder: string): boolean {
   return globSync("{,*/,*/*/}full/*.snap", { cwd: folder }).length > 0;

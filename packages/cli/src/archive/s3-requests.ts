@@ -111,9 +111,9 @@ export class S3Requests {
   }
 
   /**
-   * Whether to continue after the first quick retries. False if the server has never replied, since
-   * its address is probably wrong. Also false with `failsFast`, except for a part of a multipart
-   * upload, where giving up would waste all earlier parts.
+   * Whether to keep retrying after the first `UNCONDITIONAL_RETRIES`. False if the server has never
+   * replied, since its address is probably wrong. Also false with `failsFast`, unless the request
+   * sends one part of a multipart upload, where giving up would waste the parts already sent.
    */
   #shouldKeepRetrying({ query = {} }: S3Request): boolean {
     return this.#hasServerReplied && (!this.#failsFast || "partNumber" in query);

@@ -50,10 +50,12 @@ export interface ArchiveTarget {
 }
 
 /**
+ * Why an operation on an archive's storage failed.
  * - `missing`: the target exists, but the object does not.
- * - `exists`: `create` found other contents.
- * - `denied`: an operator must act: credentials, permissions, the bucket or its region are wrong.
- * - `unreachable`: possibly transient: the network, the server, a full or unmounted disk.
+ * - `exists`: `create` found an object with the same name but different contents.
+ * - `denied`: the credentials, permissions, bucket or region are wrong, so an operator must act.
+ * - `unreachable`: a failure that may pass, such as a network or server error, or a full or
+ * unmounted disk.
  */
 export type TargetFailure = "missing" | "exists" | "denied" | "unreachable";
 

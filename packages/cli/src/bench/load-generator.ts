@@ -13,7 +13,8 @@ export interface LoadPlan {
   readonly clients: number;
   readonly total: number;
   /**
-   * Requests are due at this rate regardless of earlier replies. Null means as fast as possible.
+   * The fixed rate at which requests are scheduled, however slow the replies are. Null means as
+   * fast as possible.
    */
   readonly ratePerSecond: number | null;
   readonly signal: AbortSignal;

@@ -22,13 +22,16 @@ export interface KeyFile {
   readonly path: string;
   readonly key: ClusterKey;
   /**
-   * The argument that selects this file in a suggested command: a space and the quoted path, or
-   * empty if the user did not have to name the file.
+   * The text to append to a suggested command so that the command uses this file, such as ` 'my
+   * key.pem'` (with a leading space). Empty if the file was found without the user naming it.
    */
   readonly commandArgument: string;
 }
 
-/** The file that the command line names. @throws CommandError. */
+/**
+ * Reads the key file whose path was given on the command line.
+ * @throws CommandError.
+ */
 export function readNamedKeyFile(file: string): KeyFile {
   const path = expandTilde(file);
   const key = readKeyFile(path);
@@ -37,10 +40,10 @@ export function readNamedKeyFile(file: string): KeyFile {
 }
 
 /**
- * Finds a cluster key and the cluster that it belongs to. The key is read from `keyPath` if given,
- * and otherwise is that of the cluster that the command targets. The command's later connections
- * use the key as admin credentials. `target` is null if the endpoints of the key's cluster are
- * unknown.
+ * Finds a cluster key and the cluster that it belongs to. The key is read from `keyPath`. Without
+ * `keyPath`, the target cluster's own key file is used. From then on, the command connects with
+ * this key as its admin credentials. The returned `target` is null if the endpoints of the key's
+ * cluster are unknown.
  */
 export function resolveKeyAndTarget(
   context: CommandContext,

@@ -11,7 +11,10 @@ Global options: --name, --endpoints, --credentials, --timeout, -o json and more.
 For all of them: quorate help --all
 `;
 
-/** The program's help is an overview. A command's help names the global options only briefly. */
+/**
+ * Commander's help settings. `quorate --help` shows a short overview. The help of a single command
+ * ends with a brief note on the global options.
+ */
 export function helpFormat(): Partial<Help> {
   const help = new Help();
   return {

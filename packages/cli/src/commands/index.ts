@@ -190,8 +190,8 @@ export function addAllCommands(commandLine: CommandLine): Promise<void> {
 }
 
 /**
- * Loads only the command that `args` names, and registers just the names of the others. Loading all
- * of them takes longer than most commands run.
+ * Loads only the command given in `args`. All other commands are registered by name only. Loading
+ * them all would take longer than running a typical command.
  */
 export function addCommandsFor(commandLine: CommandLine, args: readonly string[]): Promise<void> {
   const { name, wantsVersion } = preparseArgs(commandLine.program, args);

@@ -6,9 +6,9 @@ import { ConnectionError } from "@quorate/wire/net";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * The prefix of suggested commands that must be run as the admin. When the CLI prints a suggested
- * command, it normally adds the current user's credentials. It adds none if a flag directly follows
- * `quorate`, which is why this prefix puts the flag there.
+ * The prefix of suggested commands that must be run as the admin. The flag must come directly after
+ * `quorate`. Otherwise the CLI would add the current user's credentials when it prints the
+ * suggestion.
  */
 const ADMIN_COMMAND_PREFIX = "quorate --credentials CLUSTER-KEY-FILE";
 export const NEW_CREDENTIALS_COMMAND: string = `${ADMIN_COMMAND_PREFIX} user credentials USER --out FILE`;

@@ -10,7 +10,7 @@ import { observationsOf } from "./observations.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { extendTimeline } from "./timeline.ts";
 
-/** Time without a leader after which the feed reports it. */
+/** The dashboard's event feed reports a missing leader after this long. */
 const REPORT_NO_LEADER_AFTER_MS = 1_000;
 
 /**
@@ -107,9 +107,10 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
     ? "was partitioned by an injected fault"
     : "is no longer partitioned";
   const note: FeedNote = { subject: null, severity: isPartitionedNow ? "warning" : "good", text };
-  // When a partition heals, the events of the rejoining nodes arrive before the status that shows
-  // the healing. The feed should still show the healing first. So this note lists the rejoins in
-  // `establishes`, and the feed then sorts it before the events that depend on them.
+  // When a partition heals, events from the rejoining nodes arrive before the status that shows the
+  // healing. The feed should still show the healing first. It sorts a line that `establishes` a
+  // fact before the events that depend on that fact. So this line establishes the fact "rejoined"
+  // for each node that was cut off.
   const establishes = before.cutOffNodeIds.map(OBSERVED_FACTS.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
   return { ...state, cutOffNodeIds, feed: appendNote(state.feed, note, atMs, origin) };
@@ -168,9 +169,9 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
 }
 
 /**
- * Estimates how long ago a restart restored the quorum, as the shortest uptime of any node. Null if
- * no restart explains the quorum's return. A restart explains it if a node that was not replying
- * now replies, and its process started after the leader was last seen.
+ * Estimates how long ago a restart restored the quorum, using the shortest uptime of any node. Null
+ * if no node has restarted. A node counts as restarted if it has just begun to reply again, and its
+ * process started after the leader was last seen.
  */
 function msSinceRestartRestoredQuorum(
   { report, clockMs, leaderSeenMs }: ClusterState,

@@ -67,7 +67,10 @@ function canStillMerge(line: FeedLine, atMs: number): boolean {
   return atMs - line.atMs < MERGE_WINDOW_MS;
 }
 
-/** Adds a node's events, each before any lines that it caused, and merges repeats into recent lines. */
+/**
+ * Adds a node's events to the feed, and merges repeats into recent lines. If an event's effects are
+ * already in the feed, the event is placed before them.
+ */
 export function appendNodeEvents(
   feed: readonly FeedLine[],
   reporter: Reporter,
@@ -112,8 +115,9 @@ export function insertPastEvents(
 }
 
 /**
- * Adds a line that the dashboard itself produced: at the end or, if `origin` is given, before the
- * lines that it caused. A repeat within a second only increments the earlier line's "×n".
+ * Adds a line that the dashboard itself produced. The line goes at the end, unless `origin` shows
+ * that its event caused existing lines. It then goes before those. A repeat within a second only
+ * increments the earlier line's `occurrenceCount`.
  */
 export function appendNote(
   feed: readonly FeedLine[],
@@ -176,8 +180,8 @@ function appendOrMergeLine(feed: readonly FeedLine[], line: UnnumberedLine): rea
 }
 
 /**
- * Every node reports every commit, so they are merged into one line per second. A new leader's
- * commits start a new line, so that they follow its election.
+ * Adds a commit event. Every node reports every commit, so the reports are merged into one line per
+ * second. After a leader change a new line starts, so that later commits appear after the election.
  */
 function appendCommitted(
   feed: readonly FeedLine[],

@@ -24,9 +24,12 @@ export interface LocalNode {
    * address is accepted.
    */
   readonly run?: KnownProcess["run"];
-  /** When a command or a dashboard ended its last process with SIGKILL, if one did. */
+  /**
+   * The time at which a command or a dashboard killed the node's latest process with SIGKILL.
+   * Absent if the process was not killed that way.
+   */
   readonly killedAtMs?: number;
-  /** Whether its data was deleted after it had run. */
+  /** Whether the node has run before, and its data has since been deleted. */
   readonly dataLost?: boolean;
 }
 

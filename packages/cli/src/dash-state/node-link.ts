@@ -41,8 +41,8 @@ export interface NodeLink {
   /** When contact was lost; null while in contact. */
   readonly lostAtMs: number | null;
   /**
-   * Highest event sequence number received from the node's process, which `status.bootId`
-   * identifies. A restarted node numbers its events from the beginning.
+   * The highest event sequence number received from the node's current process (`status.bootId`).
+   * The numbering starts over when the node restarts.
    */
   readonly lastSequence: number;
 }

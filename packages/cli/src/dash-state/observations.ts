@@ -15,8 +15,8 @@ export interface ObservedState {
 }
 
 /**
- * Builds the input of the health report: one observation for each node address that the dashboard
- * subscribes to, and for each other local process.
+ * Builds the input of the health report: one observation for each node connection that the
+ * dashboard shows, plus one for each local process that has no connection.
  */
 export function observationsOf(state: ObservedState): NodeObservation[] {
   const { links, local, localAtMs } = state;
@@ -69,8 +69,8 @@ function isFormerMember(link: NodeLink, allLinks: readonly NodeLink[]): boolean 
         ? b.lastLogIndex - a.lastLogIndex
         : b.lastLogTerm - a.lastLogTerm,
     );
-  // If the node has never replied, its cluster is unknown, so look for it in every status's member
-  // list. Otherwise use only the most up-to-date status.
+  // A node that has never replied could belong to any cluster, so search the member lists of all
+  // statuses for the node. Otherwise search only the most up-to-date list.
   const statusesToSearch =
     link.status === null ? statusesNewestFirst : statusesNewestFirst.slice(0, 1);
   const members = statusesToSearch.flatMap((status) => status.members);

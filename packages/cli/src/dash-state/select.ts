@@ -18,6 +18,7 @@ export type Health = ClusterHealth | "connecting";
 /**
  * A node's role, or the way in which it is unavailable.
  * - `staging`: a learner that becomes a voter once it has caught up.
+ * - `retired`: removed from the cluster.
  * - `cutOff`: in a minority partition.
  * - `silent`: a connection may be open, but the node does not reply.
  * - `lost`: unreachable from the dashboard.
@@ -50,7 +51,7 @@ export interface NodeRow {
   readonly unavailableForMs: number | null;
   /** Votes granted and needed, while a candidate. */
   readonly votes: { readonly granted: number; readonly needed: number } | null;
-  /** Whether the figures are from before contact was lost. */
+  /** Whether this row's values date from before the dashboard lost contact with the node. */
   readonly isStale: boolean;
   readonly status: NodeStatus | null;
   /** How many entries the node was behind the leader when it last reported. */
@@ -61,7 +62,7 @@ export interface NodeRow {
   readonly progress: { readonly matchIndex: number; readonly nextIndex: number } | null;
   /** What the connection or the other nodes reveal about an unavailable node. */
   readonly note: string | null;
-  /** Its process, if it was started on this machine. */
+  /** The node's process, if the node was started on this machine. */
   readonly local: LocalNode | null;
 }
 
@@ -224,7 +225,8 @@ function describeOutage(
   nowMs: number,
 ): Pick<NodeRow, "unavailableForMs" | "note"> {
   if (lostLink === null) return { unavailableForMs: null, note: null };
-  // The link may still look live, because polling the local process detects a pause or exit sooner.
+  // The link to an unavailable node may still be marked live. The dashboard also polls local
+  // processes, and so can learn of a pause or exit before the link fails.
   const lostAtMs = lostLink.linkState === "live" ? lostLink.lastMessageMs : lostLink.lostAtMs;
   return {
     unavailableForMs: nowMs - (lostAtMs ?? lostLink.sinceMs),

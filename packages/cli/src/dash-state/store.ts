@@ -33,8 +33,8 @@ const SILENT_AFTER_MS = 1_500;
 const STALLED_AFTER_MS = 750;
 
 /**
- * An update received on a link, or the end of its connection. These reports drive the link's
- * `verdict`, which is its connection state.
+ * An update received on a link, or the end of the link's connection. These reports determine the
+ * link's `linkState`.
  */
 export type LinkReport =
   | NodeUpdate
@@ -258,9 +258,9 @@ function endLink(
   { problem, retryAtMs }: { readonly problem: LinkProblem; readonly retryAtMs: number },
   atMs: number,
 ): ClusterState {
-  // The verdict `connecting` means only that the connection dropped, and not why. So if the link is
-  // already known to be unavailable, keep its more specific state. The next attempt will
-  // distinguish a dead process from a network failure.
+  // `problem.verdict` is the link state that the problem implies. `connecting` means only that the
+  // connection dropped, and not why. So a link that is already known to be unavailable keeps its
+  // more specific state. The next attempt will distinguish a dead process from a network failure.
   const keepsVerdict = problem.verdict === "connecting" && isUnavailable(link.linkState);
   const linkState = keepsVerdict ? link.linkState : problem.verdict;
   const changed = linkState !== link.linkState;
@@ -275,9 +275,9 @@ function endLink(
   };
   const updated = withLink(state, next);
   if (!changed || link.nodeId === null || !isUnavailable(linkState)) return updated;
-  // When a process dies, its peers report that before the dashboard's own reconnect is refused.
-  // `origin` marks this line as the cause of the peers' events, so that the feed shows it before
-  // them.
+  // When a node dies, its peers report the loss before the dashboard's reconnect is refused. The
+  // feed should still show "node is down" first. `origin` holds a line's causal links, and here
+  // marks this line as the cause of the peers' events.
   const origin =
     linkState === "refused"
       ? { ...reporterOf(link), establishes: [OBSERVED_FACTS.down(link.nodeId)] }
@@ -301,6 +301,10 @@ function lostContactNote(state: ClusterState, link: NodeLink, atMs: number): Fee
   return { subject: link.nodeId, severity, text: describeLostContact(state.links, link, atMs) };
 }
 
+/**
+ * Adds a node's unseen events to the feed. `arePast` is true if they happened before the dashboard
+ * first connected to the node's process.
+ */
 function applyEvents(
   state: ClusterState,
   link: NodeLink,
@@ -358,9 +362,9 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
  */
 function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
   const links = [...state.links.values()];
-  // Find a status from the old cluster to compare with. Besides this link, try those whose
-  // connections are refused, because the new cluster may use other ports. For a local cluster the
-  // node names may differ too, so any status with another cluster id will do.
+  // Find a status from the old cluster to compare with. The new cluster may use other ports, so
+  // look at the links in state `refused` as well as this link. A new local cluster may also use
+  // other node names, so in that case accept any status with a different cluster id.
   const isLocal = state.local.some(({ address }) => address === link.address);
   const previousStatus = [link, ...links.filter(({ linkState }) => linkState === "refused")]
     .flatMap((candidate) => candidate.status ?? [])
@@ -413,8 +417,8 @@ function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: num
   const votersWithNewData = new Set(
     statuses.map(({ nodeId }) => nodeId).filter((id) => votersBeforeRebuild.has(id)),
   );
-  // The new cluster may be smaller, so a majority of the old voters may never appear. It is
-  // therefore also proof enough if an old voter leads with a new data directory.
+  // The new cluster may be smaller, so a majority of the old voters may never appear. The rebuild
+  // is therefore also reported when an old voter is the leader and has a new data directory.
   const hasLeader = statuses.some(
     ({ role, nodeId }) => role === "leader" && (votersBeforeRebuild.get(nodeId) ?? null) !== null,
   );

@@ -69,8 +69,8 @@ export function openStreams(
 }
 
 /**
- * Errors that break an established stream. They say nothing about the node's state; the next
- * connection attempt shows it.
+ * Errors that break an established stream. They do not tell whether the node is down. Only the next
+ * connection attempt can tell that.
  */
 const BROKEN_STREAM_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set([
   "reset",

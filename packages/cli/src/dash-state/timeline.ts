@@ -71,9 +71,9 @@ const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
 ]);
 
 /**
- * Moves the start of each node's first role period back to when the node took that role. As first
- * recorded, that period starts when the dashboard first saw the node. The true time comes from the
- * node's past events in `feed`, if there are any.
+ * Corrects the start time of each node's first role period. The recorded time is when the dashboard
+ * first saw the node, but the node may have taken the role much earlier. The true time comes from
+ * the node's past events in `feed`, if there are any.
  */
 export function backdateFirstRolePeriods(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
   const rolePeriods = timeline.rolePeriods.map((period, _, periods) => {

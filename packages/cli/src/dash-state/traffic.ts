@@ -36,8 +36,8 @@ export interface TrafficSample {
   /** Last index of the longest log; 0 if unknown. */
   readonly lastIndex: LogIndex;
   /**
-   * Each node's counters, by `bootId`, which is unique to one run of a process. A restart resets
-   * the counters. If they were kept by node id, that would look like a negative rate.
+   * Each node's counters, keyed by `bootId`, which is unique to one run of a process. Keying by
+   * node id would give a negative rate after a restart, which resets the counters.
    */
   readonly counters: ReadonlyMap<string, ProcessCounters>;
 }

@@ -17,9 +17,11 @@ export type { DashOptions } from "./options.ts";
 
 /**
  * Shows a cluster live until the user quits, and restores the terminal. Quitting never stops nodes.
- *
- * @returns "tour" if the user asked for the tour, otherwise the exit code: 0 quit, 1 the dashboard
- *   failed, 4 no node replied (`once`), 129 SIGHUP, 130 SIGINT, 143 SIGTERM.
+ * @returns "tour" if the user asked for the guided tour. Otherwise the exit code:
+ * - 0: the user quit.
+ * - 1: the dashboard failed.
+ * - 4: `options.once` is set, and no node replied.
+ * - 129, 130 or 143: the process received SIGHUP, SIGINT or SIGTERM.
  */
 export async function runDash(options: DashOptions): Promise<number | "tour"> {
   const plainReason = options.once ? null : plainOutputReason(options);

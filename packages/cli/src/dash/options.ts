@@ -11,7 +11,10 @@ export interface DashOptions extends Pick<
   readonly endpoints: readonly string[];
   /** The cluster's display name, such as "demo". */
   readonly clusterName: string;
-  /** Null if no node of this cluster runs on this machine; then none can be killed or started. */
+  /**
+   * Actions on the node processes of this machine, such as kill and start. Null if none of the
+   * cluster's nodes is on this machine.
+   */
   readonly localActions: LocalActions | null;
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
   readonly rewriteHint: (text: string) => string;
@@ -34,7 +37,7 @@ export interface DashOptions extends Pick<
   readonly noColor: boolean;
   /** Frames per second, 1 to 30. */
   readonly fps: number;
-  /** Disable all keys that change the cluster. */
+  /** Disable all keyboard shortcuts that change the cluster. */
   readonly readOnly: boolean;
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;

@@ -32,8 +32,8 @@ const HOLD_MAX_MS = 5_000;
 export class PlainLog {
   readonly #options: PlainLogOptions;
   /**
-   * The numbers of the lines already printed. Only lines that are still in `feed`, the list of
-   * recent events, are remembered.
+   * The numbers of the lines already printed. A number is forgotten once its line has left
+   * `cluster.feed`, the list of recent events.
    */
   #printedLineNumbers: ReadonlySet<number> = new Set();
   #lastSummaryKey = "";

@@ -16,7 +16,7 @@ import type { StatusMessage } from "./controls/ui-state.ts";
 import { compactLatency } from "./text/format.ts";
 import { scaleIfSlow } from "../connection/connection-settings.ts";
 
-/** How long the prompt waits for a write. */
+/** The timeout for a write that the user enters at the dashboard's prompt. */
 const WRITE_TIMEOUT_MS = 5_000;
 
 /** Interval at which the screen's clock advances, even if no node sends anything. */
@@ -33,6 +33,7 @@ export class DashRuntime {
   readonly dashboard: Dashboard;
   readonly #options: DashOptions;
   readonly #includesPastEvents: boolean;
+  /** Finds the elections and writes ("episodes") that the user can replay step by step. */
   readonly #episodes: LiveEpisodes;
   readonly #lookupClient = new LookupClient(() =>
     createStreamClient(this.#clusterClient.endpoints),
@@ -145,9 +146,9 @@ export class DashRuntime {
   }
 
   /**
-   * Writes a key. If the cluster is in slow mode (`up --slow`), the dashboard polls its traces to
-   * animate the write, and no client session is used. A session's extra log entries would delay the
-   * write and push its entry off the screen.
+   * Writes a key. In slow mode (`up --slow`), which is when traces are polled, the write is
+   * animated. It is then sent without a client session, because a session's extra log entries would
+   * delay the write and push the write's entry off the screen.
    */
   async #write(key: string, value: string): Promise<StatusMessage> {
     if (!this.#traces.isPolling) {
@@ -210,9 +211,9 @@ export class DashRuntime {
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lastPageFetch.isInFlight = true;
-    // A client never reads a revision older than one that it has seen. The history page reads the
-    // newest revision. If it used the lookup client, that client could no longer read from a
-    // lagging node.
+    // The history page must not use the lookup client, which has to be able to read from a lagging
+    // node. That page reads the newest revision, and a client that has seen a revision never reads
+    // an older one.
     const client =
       ui.page === "history" ? this.#clusterClient.get() : this.#lookupClient.clientFor(selected);
     const pageData = await lookUp(client, ui, selected, lookups);

@@ -1,7 +1,7 @@
 /*
  * The deployment files that run `quorate archive`, the continuous backup. The archiver does not
- * start until the operator has added a credentials file and an environment file to its folder. It
- * gets only those two files, and never the cluster key.
+ * start until the operator has put a credentials file and an environment file in the `archiver`
+ * folder. The archiver is given only those two files, and never the cluster key.
  */
 import type { GeneratedFile } from "./deployment.ts";
 import { CONFIG_FOLDER, STATE_FOLDER } from "./deployment.ts";

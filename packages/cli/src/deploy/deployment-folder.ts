@@ -102,8 +102,8 @@ export class DeploymentFolder {
   }
 
   /**
-   * Writes the CA certificates of the cluster key, which must exist, unless the CA file already has
-   * them all.
+   * Adds the cluster key's CA certificates to the CA file, if any are missing there. The cluster
+   * key must already exist.
    */
   writeCaCertificates(): WrittenFile {
     const { ca } = parseClusterKey(this.read(KEY_FILE) ?? "");
@@ -115,8 +115,8 @@ export class DeploymentFolder {
   }
 
   /**
-   * Writes the configuration file only if a setting changes, so that the user's formatting is
-   * otherwise kept.
+   * Writes the configuration file, unless its settings are unchanged. Skipping the write preserves
+   * the user's formatting.
    */
   writeSettings(text: string): WrittenFile {
     const isUnchanged = isDeepStrictEqual(JSON.parse(text), this.settings);
@@ -128,9 +128,9 @@ export class DeploymentFolder {
   /**
    * Whether the user has edited the existing file in a way that conflicts with the newly generated
    * `file`. An edited file conflicts in two cases:
-   * - The generator now produces different text. To show this, each file has a line with the
-   * checksum of its originally generated text.
-   * - An edit overrides a command-line flag.
+   * - The generator's output has changed since the file was written. This is detected from a line
+   * in the file, which records the checksum of the original output.
+   * - An edit contradicts a command-line flag.
    */
   conflictsWith(file: GeneratedFile): boolean {
     const existingText = this.read(file.path);

@@ -40,9 +40,9 @@ export interface GeneratedFile {
   readonly path: string;
   readonly text: string;
   /**
-   * Decides what `quorate new --update` does if it cannot replace this file because the user has
-   * edited it. If true, the command stops, because the deployment steps that it prints are safe
-   * only when the file has the current node list and image. If false, the command only warns.
+   * Whether `quorate new --update` stops, instead of only warning, when the user's edits keep it
+   * from replacing this file. Set this if the printed deployment steps are safe only when the file
+   * has the current node list and image.
    */
   readonly blocksUpdateIfEdited: boolean;
   /**
@@ -52,9 +52,8 @@ export interface GeneratedFile {
    */
   readonly contradictsFlags?: (editedText: string) => boolean;
   /**
-   * True if the file is written only once, for the user to edit. Other generated files contain a
-   * checksum line, which reveals edits. This file has none, and is never replaced or reported as
-   * edited.
+   * True if the file is written only once, for the user to edit. Such a file is never replaced or
+   * reported as edited. It lacks the checksum line that reveals edits in other generated files.
    */
   readonly belongsToUser?: boolean;
 }

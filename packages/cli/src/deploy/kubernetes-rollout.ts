@@ -159,9 +159,9 @@ interface RolloutTarget extends KubernetesTarget {
 }
 
 /**
- * Shell commands that start the pods, or that update them if `existingNodes` lists existing nodes.
- * If the update removes a pod, its node must already have left the cluster. Lines that start with
- * `#` are instructions for the user to follow before running any command.
+ * Returns the shell commands that start the pods, or that update them if `existingNodes` is not
+ * empty. If the update removes a pod, that pod's node must already have left the cluster. Lines
+ * that start with `#` are instructions for the user to follow before running any command.
  */
 export function podCommands(
   { clusterId, nodes }: Deployment,
@@ -176,8 +176,8 @@ export function podCommands(
       ? `docker push ${quoteForShell(image)}`
       : `# run the docker build below and load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
   ];
-  // The admission policies may fail to apply, because they need administrator rights and a recent
-  // Kubernetes version. That is only a warning.
+  // `GUARD_FILE` holds admission policies that guard against `kubectl scale`. Applying them needs
+  // administrator rights and a recent Kubernetes version, so a failure only prints a warning.
   const applyScalingGuardCommand = `{ kubectl apply -f ${quotedPath(GUARD_FILE)} || echo 'warning: nothing guards against kubectl scale'; }`;
   if (existingNodes.length === 0) {
     return [

@@ -190,8 +190,9 @@ spec:
 }
 
 /**
- * A hash of the settings, which marks the pods as outdated when it changes. It omits the list of
- * nodes, because adding or removing one needs no restart of the others.
+ * A hash of the settings. When it changes, the pods count as outdated and need a restart. The list
+ * of nodes is left out, because adding or removing a node does not require restarting the other
+ * nodes.
  */
 function settingsDigest(settings: Readonly<Record<string, unknown>>): string {
   const text = JSON.stringify({ ...settings, "initial-cluster": undefined });
@@ -305,9 +306,10 @@ function findListItem(yaml: string, key: string, name: string): string {
 }
 
 /**
- * Generates the user's Kustomize overlay. `base` is the folder's existing manifests: memory and
- * storage values that the user edited there are copied into the overlay. Patches with default
- * values are commented out, so that they do not override later edits of the base.
+ * Generates the user's Kustomize overlay. `base` is the text of the existing kubernetes.yaml. If
+ * the user has changed a memory or storage value there, the overlay gets a patch with that value.
+ * The patches for unchanged values are commented out, so that they do not override later edits of
+ * kubernetes.yaml.
  */
 export function overlayFile(clusterId: string, base: string): GeneratedFile {
   const container = findListItem(base, "containers", "quorate");
@@ -348,7 +350,10 @@ patches:
   return { path: OVERLAY_FILE, text, blocksUpdateIfEdited: false, belongsToUser: true };
 }
 
-/** Warnings about flags that `overlay` may override. Only Kustomize could tell for certain. */
+/**
+ * Warns if `overlay` seems to override a flag of `quorate new`. This is only a text search; an
+ * exact answer would require running Kustomize.
+ */
 export function overrideWarnings(
   overlay: string,
   flags: { readonly image?: string; readonly nodes?: number },

@@ -72,13 +72,13 @@ export interface Platform {
   readonly deployment: Deployment;
   readonly dataDirectory: string;
   /**
-   * The platform-specific files to generate. They exclude the cluster key and the configuration
-   * file. `configuration` is the text of that configuration file.
+   * Generates the platform-specific files, given the text of the configuration file. The result
+   * includes neither the configuration file itself nor the cluster key.
    */
   readonly files: (configuration: string) => GeneratedFile[];
   /**
-   * Shell commands that start the nodes that are not in `running`, and those whose address has
-   * changed.
+   * Shell commands that start the new nodes and the nodes whose address has changed. `running`
+   * lists the nodes from before the update.
    */
   readonly startCommands: (running: readonly PlannedNode[]) => string[];
   /** Commands that restart a running node with changed files. None if `startCommands` does that. */
@@ -96,11 +96,11 @@ export interface Platform {
   readonly adminCommand: string;
   /**
    * Overrides the commands that wait for a healthy cluster during an update. This is needed where
-   * `adminCommand` runs the CLI inside a node's container, which may still have release 0.2.0. That
-   * CLI waits forever while the store is nearly full.
+   * `adminCommand` runs the CLI inside a node's container. The container may still have the CLI of
+   * release 0.2.0, which waits forever if the store is nearly full.
    */
   readonly healthWaitCommands?: readonly string[];
-  /** What the user should know about this folder, once it is written. */
+  /** Warnings to show after the deployment folder has been written. */
   readonly warnings?: () => string[];
 }
 
@@ -292,7 +292,7 @@ function imageWarnings(
   ];
 }
 
-/** Whether etcd's API is being turned on in a folder from an earlier run. */
+/** Whether this run enables the etcd API in an existing deployment that had it disabled. */
 export function addsEtcd({ etcdPort }: Deployment, folder: DeploymentFolder): boolean {
   return etcdPort !== null && folder.settings !== null && configuredEtcdPort(folder) === null;
 }
@@ -367,8 +367,9 @@ function hostChanges(running: readonly PlannedNode[], nodes: readonly PlannedNod
     const [from, to] = [hostOf(old), hostOf(node)];
     return from === to || isIP(from) === 0 || isIP(to) === 0;
   });
-  // The health check connects only to the new addresses, so it works before the restarts only if
-  // some node keeps its machine and port.
+  // A rolling restart first waits for the health check, which connects only to the new addresses.
+  // Before any restart, the check can reach the cluster only if some node keeps its machine and
+  // port.
   const canWaitForHealth = onSameMachine.some(({ old, node }) => portOf(old) === portOf(node));
   const moved = retainedNodes.filter(({ old, node }) => old.address !== node.address);
   const rolling = moved.filter(

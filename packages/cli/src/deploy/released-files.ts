@@ -31,9 +31,10 @@ const LEGACY_FILE_CHECKSUMS: Readonly<Record<string, string>> = {
 
 /**
  * Whether `text` is exactly what release 0.2.0 generated for this folder. Later releases put a
- * checksum line in each file to detect edits, but 0.2.0 did not. So this masks the cluster-specific
- * values, and compares the result with {@link LEGACY_FILE_CHECKSUMS}. Only the expected values are
- * masked, so a changed port or owner counts as an edit.
+ * checksum line in each file to detect edits, but 0.2.0 did not. So this function replaces the
+ * cluster-specific values with `@`, and compares the result's checksum with
+ * {@link LEGACY_FILE_CHECKSUMS}. Only the expected values are replaced, so a changed port or owner
+ * counts as an edit.
  */
 export function isUneditedLegacyFile(path: string, text: string, inputs: GeneratorInputs): boolean {
   const checksumKey = path.endsWith(".service") ? "quorate.service" : path;

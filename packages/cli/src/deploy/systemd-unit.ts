@@ -17,9 +17,9 @@ function prepareDataDirectoryLine(unit: string): string {
     "do if [ -e $$path ] || [ ! -L $$path ]; then continue; fi",
     `if [ "$$(readlink $$path)" = ${legacyDirectory} ]; then rm $$path; continue; fi`,
     'echo "error: /var/lib/$$path is a link to a missing directory: mount its disk"; exit 1; done',
-    // Data that is still under `private/` must be moved by the operator. systemd keeps retrying the
-    // start during that move, so fail until the last file has left, or the node would start on
-    // partial data.
+    // The operator must move any data that is still under `private/`. Meanwhile, systemd keeps
+    // trying to start the node. Fail until the last file has been moved, so that the node never
+    // starts on partial data.
     `if [ ! ${legacyDirectory} -ef ${unit} ] && ls -A ${legacyDirectory} 2>/dev/null | grep -qvx lost+found`,
     `then echo "error: the data is still in /var/lib/${legacyDirectory}: move all its files to /var/lib/${unit}, or elsewhere if they are outdated or already copied"; exit 1; fi`,
     `mkdir -p ${unit}`,

@@ -31,11 +31,12 @@ export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Depl
 
 /**
  * The nodes that keep a named unit, `quorate-NAME.service`, because an earlier run of `quorate new`
- * wrote one. A new node that reuses the name of a removed node inherits its unit, because later
- * runs could not tell which of the two nodes the file was written for.
- * A unit file counts only if it has a checksum line, or if `quorate-NAME.service.new` exists. A
- * file without a checksum comes from release 0.2.0, and may be unused: when a node became the only
- * one on its host, that release switched it to `quorate.service` and left the old file behind.
+ * wrote that file. A new node that reuses a removed node's name inherits the unit, because the file
+ * does not show which of the two nodes it was written for.
+ * A unit file without a checksum line is ignored. It comes from release 0.2.0, and may be unused:
+ * when a node became the only one on its host, that release switched the node to `quorate.service`
+ * and left the old file behind. The operator can mark such a file as in use by creating
+ * `quorate-NAME.service.new`.
  */
 export function findNodesWithNamedUnits(
   previousDeployment: Deployment,
@@ -99,10 +100,10 @@ export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
 export type EtcdPortsByNode = ReadonlyMap<string, number>;
 
 /**
- * Assigns the etcd API ports. A node keeps the port in its existing unit file, so that it stays the
- * same when other nodes are added or removed.
- * @throws CommandError `usage` if a node that is alone on its host needs the port for something
- * else.
+ * Assigns the etcd API ports. If a node's existing unit file names a port, the node keeps it, so
+ * that adding or removing other nodes does not change the port.
+ * @throws CommandError `usage` if a node that is alone on its host already uses `etcdPort` for
+ * something else.
  */
 export function assignEtcdPorts(
   deployment: Deployment,

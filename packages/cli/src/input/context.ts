@@ -4,9 +4,9 @@ import type { OutputFormat, Printer, TextSink } from "../output/printer.ts";
 /** A file that a flag or an environment variable names. */
 export interface FileOption {
   readonly path: string;
-  /** The flag or the variable, for messages. */
+  /** The name of the flag or environment variable, for use in messages. */
   readonly source: string;
-  /** Flags take precedence over all variables. */
+  /** True if the path came from a flag. Any flag takes precedence over any environment variable. */
   readonly isFromFlag: boolean;
 }
 
@@ -43,7 +43,10 @@ export interface GlobalOptions {
  * `enableGracefulStop`.
  */
 export interface Interrupts {
-  /** For a command that cleans up: the first interrupt aborts the signal, the second exits. */
+  /**
+   * For a command that must clean up before it exits. The first interrupt only aborts the returned
+   * `AbortSignal`, and a second one exits the process.
+   */
   enableGracefulStop(): AbortSignal;
   /** Removes the handlers, for a command that handles signals itself. */
   removeHandlers(): void;

@@ -11,9 +11,10 @@ const REPLACEMENT_CHARACTER = "\ufffd";
 const PACKAGE_RUNNER_VARIABLES = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
 
 /**
- * Recovers the exact bytes of the arguments, which Node decodes lossily. Each invalid UTF-8 byte
- * becomes an escape that `bytesOfText` decodes. Bytes that cannot be recovered become
- * `LOST_CHARACTER`, so that they are not mistaken for a typed U+FFFD.
+ * Recovers the exact bytes of the command-line arguments. Node replaces invalid UTF-8 in them with
+ * U+FFFD. In the result, each invalid byte is instead a placeholder character, which `bytesOfText`
+ * turns back into that byte. Bytes that cannot be recovered become `LOST_CHARACTER`, so that they
+ * are not mistaken for a U+FFFD that the user typed.
  */
 export function exactArguments(args: readonly string[], environment: Environment): string[] {
   if (!args.some((argument) => argument.includes(REPLACEMENT_CHARACTER))) return [...args];
@@ -39,7 +40,10 @@ function hasReplacement(argument: string): boolean {
   return argument.includes(REPLACEMENT_CHARACTER);
 }
 
-/** The trailing arguments of a process. Null if they are unreadable or do not decode to `args`. */
+/**
+ * Reads the last `args.length` arguments of a process from /proc, keeping their exact bytes. Null
+ * if they cannot be read, or differ from `args` when decoded as UTF-8.
+ */
 function readCommandLine(pid: number | "self", args: readonly string[]): string[] | null {
   let line: Buffer;
   try {

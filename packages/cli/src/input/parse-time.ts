@@ -14,8 +14,8 @@ const UNITS: readonly (readonly [name: RegExp, unitMs: number])[] = [
   [/^(?:w|weeks?)$/u, 7 * DAY_MS],
 ];
 /**
- * One count and unit in an age, such as `1.5h`. A comma before three digits does not match, because
- * it could be either a decimal mark or a thousands separator.
+ * Matches one number with its unit, such as `1.5h` in `1.5h ago`. A decimal comma is accepted, but
+ * `1,500` is not, because that comma could also be a thousands separator.
  */
 const AGE_PART = /(\d{1,9}(?:\.\d+|,\d{1,2})?) ?([a-z]+) ?/gu;
 

@@ -10,7 +10,10 @@ export interface KeyFlags {
   readonly keyBase64: boolean;
 }
 
-/** Adds `<key>`, and the flag for keys that cannot be passed on a command line. */
+/**
+ * Adds the `<key>` argument, and `--key-base64` for keys that cannot be passed as text on a command
+ * line.
+ */
 export function addKeyArgument(command: Command): Command {
   return addKeyBase64Option(command.argument("<key>", "text, or any bytes: $'t\\xfcr'"));
 }

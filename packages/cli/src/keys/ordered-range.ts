@@ -34,8 +34,8 @@ export function orderedRange(
 }
 
 /**
- * Ranges stream only in ascending order, so a first pass records where each page starts, and the
- * pages are then read last to first.
+ * Streams a range in descending key order. The server can only stream in ascending order. So a
+ * first pass records where each page starts, and the pages are then read last to first.
  */
 async function* descending(
   client: QuorateClient,

@@ -55,7 +55,7 @@ const CONDITION_PATTERN =
   /^(?<target>[a-z]+)\(\s*"(?<key>(?:[^"\\]|\\.)*)"\s*\)\s*(?<operator>!=|=|<|>)\s*(?:"(?<quoted>(?:[^"\\]|\\.)*)"|(?<bare>\w+))$/u;
 
 interface ReadOptions {
-  /** Called with the prompt before each part. */
+  /** Called before each part is read: the conditions, the success requests and the failure requests. */
   readonly showPrompt: (part: string) => void;
   /** Whether any input after the transaction is an error. */
   readonly mustReachEnd: boolean;
@@ -84,8 +84,8 @@ export async function readTransaction(
   const transaction = { compare: conditions, success, failure };
   rejectEmptyOrUnreachableRequests(transaction, separatorLine);
   // Failure requests without any success requests usually mean that the user typed one empty line
-  // too many, so reject that. The exception is input that ends with an empty line: scripts written
-  // for etcdctl always do, and may leave the success part empty on purpose.
+  // too many, so reject such input. But accept it if it ends with an empty line. Scripts written
+  // for etcdctl always end that way, and may leave the success part empty on purpose.
   if (success.length === 0 && failure.length > 0 && !endsWithEmptyLine) {
     throw extraEmptyLineError(separatorLine);
   }
@@ -143,8 +143,8 @@ class PartReader {
   }
 
   /**
-   * Throws if anything follows the third part. Otherwise one empty line too many would silently
-   * drop the requests after it.
+   * Throws if anything follows the failure requests. Without this check, the requests after an
+   * extra empty line would be silently ignored.
    */
   async expectEnd(): Promise<void> {
     for (let line = await this.#next(); line !== null; line = await this.#next()) {

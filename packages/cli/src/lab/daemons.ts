@@ -11,7 +11,7 @@ import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processe
 import { runLabProgram } from "../process/lab-program.ts";
 import { ChildDaemon } from "../process/child-daemon.ts";
 
-/** The cluster that a story starts with. A story is a scripted Raft lesson. The nodes are n1, n2, … */
+/** The initial cluster of a story, which is a scripted Raft lesson. The nodes are n1, n2, … */
 export interface ClusterSetup {
   readonly voters: number;
   /** Extra nodes that run and wait to be added to the cluster. */
@@ -31,8 +31,8 @@ export interface ClusterSetup {
   /** Runs at the speed of `quorate up --slow`. */
   readonly isSlow?: boolean;
   /**
-   * An animated story normally runs with `isBasicRaft`. Setting this option keeps pre-votes and
-   * real election timeouts instead, and the value says whether the animation draws the pre-votes.
+   * Turns on pre-votes and real election timeouts, which are normally off while a story is animated
+   * (see `isBasicRaft`). The value says whether the animation draws the pre-votes.
    * Set it if the story is about pre-votes or needs a real timeout, for example to make an isolated
    * leader step down or to time out a snapshot transfer.
    */
@@ -50,9 +50,9 @@ const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
 /**
- * The flags for elections without pre-votes. A heartbeat resends any unanswered AppendEntries
- * probe. To avoid such duplicates, the heartbeat interval is long enough for the reply to arrive
- * first.
+ * The flags for elections without pre-votes. They also set a long heartbeat interval. At each
+ * heartbeat, the leader resends any AppendEntries probe that has no reply yet. With a long
+ * interval, the reply arrives first, so there are no duplicates.
  */
 const BASIC_RAFT_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
@@ -90,9 +90,9 @@ export class Daemons {
   }
 
   /**
-   * Kills the nodes and deletes their data. This also runs on exit, because closing the terminal
-   * ends this process without disposing of this object. A paused node cannot notice that its parent
-   * is gone, and would be left behind.
+   * Kills the nodes and deletes their data. It is also an exit handler, because closing the
+   * terminal ends the process without calling `asyncDispose`. Running nodes would notice that their
+   * parent is gone, but a paused node would be left behind.
    */
   readonly #killNodesAndDeleteData = (): void => {
     for (const id of this.runningIds) this.processOf(id).signal("SIGKILL");

@@ -32,8 +32,8 @@ const LOG_TAIL_ENTRIES = 16;
 /**
  * Observes and controls the cluster of a scripted Raft lesson, called a story. The story decides
  * who starts an election: a gate drops each node's pre-votes until the story lets that node
- * campaign. In basic Raft, which has no pre-votes, the story expires the node's election timer
- * instead.
+ * campaign. Basic Raft has no pre-votes, so there the story instead forces the chosen node's
+ * election timer to expire.
  */
 export class LabCluster {
   readonly daemons: Daemons;
@@ -151,8 +151,8 @@ export class LabCluster {
   }
 
   /**
-   * Has `id` start an election. Here that only takes removing its gate; a subclass also handles
-   * basic Raft.
+   * Lets `id` start an election, by removing the gate that drops its pre-votes. A subclass
+   * overrides this method to support basic Raft, which has no pre-votes.
    */
   campaign(id: NodeId): Promise<void> {
     return this.letCampaign(id);

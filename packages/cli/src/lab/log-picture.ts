@@ -23,7 +23,7 @@ const PREFILLED_PREFIX = "put log=";
  * The legend of the text diagram that `logLines` draws. Each explanation is shown if its pattern
  * occurs in the diagram.
  */
-const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
+const LEGEND: readonly (readonly [pattern: RegExp, meaning: string])[] = [
   [
     /entry: +\d/u,
     "Each row shows the end of one node's log: the numbered list of writes that all nodes must agree on. A leader commits an entry of its own term once it knows that a majority has stored it. A committed entry is permanent, and every node applies it to its keys. An entry in (parentheses) is not committed as far as that node knows, and may never be.",

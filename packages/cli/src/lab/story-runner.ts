@@ -83,8 +83,8 @@ export class StoryRunner extends LabCluster {
   resetAfterRecovery(): void {}
 
   /**
-   * Makes the animation draw a client's request to node `id`. It is needed for requests that no
-   * node records in its trace, because the animation is otherwise built from the traces.
+   * Makes the animation draw a client's request to a node. The animation is built from the nodes'
+   * event traces, so call this for a request that no trace records.
    */
   showRequest(_id: NodeId, _label: string): Promise<void> {
     return Promise.resolve();
@@ -94,7 +94,7 @@ export class StoryRunner extends LabCluster {
     this.#narration.write({ kind: "text", text });
   }
 
-  /** Draws `logViews` (default: every log as of the last refresh), then pauses for the reader. */
+  /** Draws `logViews`, then pauses for the reader. The default is every node's log as last fetched. */
   async showLogs(
     logViews: readonly NodeLogView[] = this.logViews,
     kind: "logs" | "simulated" = "logs",

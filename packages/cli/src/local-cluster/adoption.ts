@@ -44,8 +44,8 @@ async function findUnrecordedProcess(
   await client.close();
   const processInfo = status === null ? null : observeProcess(status.pid);
   if (status === null || processInfo === null) return null;
-  // Do not adopt a process that was started in another folder. Matching ids are no proof: this
-  // cluster's folder may be an undetected copy of that process's folder.
+  // Do not adopt a process that was started in another folder, even though its ids match. If a user
+  // has copied a cluster's folder, the original cluster's nodes have the same ids as the copy's.
   if (wasStartedIn(status.pid, dirname(node.dataDirectory)) === false) return null;
   return {
     pid: status.pid,

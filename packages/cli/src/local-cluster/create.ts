@@ -167,7 +167,7 @@ function newNodes(nodeCount: number, basePort: number): LocalNode[] {
 export interface ClusterPlan {
   readonly nodes: LocalNode[];
   readonly offsets: PortOffsets;
-  /** The cluster's own folder under `stateRoot`, which has one folder per local cluster. */
+  /** The cluster's own folder under `stateRoot`, the parent folder of all local clusters. */
   readonly clusterFolder: string;
   /** Where the nodes store their data. Defaults to `clusterFolder`. */
   readonly directory: string;

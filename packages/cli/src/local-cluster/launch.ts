@@ -90,7 +90,7 @@ function mustUpdateClusterFile({ file }: LocalCluster, started: readonly NodeId[
   return !file.bootstrapped || file.nodes.some((node) => node.joining && started.includes(node.id));
 }
 
-/** Adds to the error which of the other started nodes are still running. */
+/** Extends the error with a list of the `started` nodes that are still running. */
 export function addRunningNodesToError(
   cluster: LocalCluster,
   started: readonly NodeId[],

@@ -85,7 +85,7 @@ export class LocalCluster {
     return this.#stateRoot;
   }
 
-  /** Whether this folder is the original cluster or a copy. */
+  /** Tells whether the cluster's folder is the original or a copy that someone made of it. */
   get location(): ClusterLocation {
     return this.#location;
   }
@@ -175,7 +175,7 @@ export class LocalCluster {
     return readyRun;
   }
 
-  /** Records a running process that was started without a `run.json` as the node's process. */
+  /** Writes the node's `run.json` for a process that is already running but has no such file. */
   recordRunningProcess(id: NodeId, run: RunFile): void {
     writeRunFile(this.#directoryOf(id), run);
   }
@@ -243,7 +243,10 @@ export class LocalCluster {
     writeRunFile(directory, { ...run, lastExit: { at: new Date().toISOString(), reason } });
   }
 
-  /** Records that every node has run once, so none is bootstrapped from an empty folder again. */
+  /**
+   * Records that every node has been started at least once. From then on, a node whose data folder
+   * is empty is not bootstrapped again.
+   */
   recordBootstrapped(): void {
     this.#updateClusterFile({ bootstrapped: true });
   }
@@ -256,7 +259,10 @@ export class LocalCluster {
     this.#updateClusterFile(offsets);
   }
 
-  /** The caller must hold the cluster's lock. @throws CommandError if a node runs with another value. */
+  /**
+   * Sets the limit on operations per transaction. The caller must hold the cluster's lock.
+   * @throws CommandError if this would change the limit while a node is running.
+   */
   setMaxTxnOps(maxTxnOps: number): void {
     const before = this.file.maxTxnOps ?? LIMITS.transactionOperations.value;
     if (maxTxnOps !== before) {
@@ -274,8 +280,9 @@ export class LocalCluster {
   }
 
   /**
-   * Sets the application module. The caller must hold the cluster's lock. Adding a module requires
-   * all nodes to be down. Replacing one does not: each node loads the new module at its next start.
+   * Sets the module that implements the user's custom state machine. The caller must hold the
+   * cluster's lock. If the cluster had no module before, all nodes must be down. An existing module
+   * can be replaced at any time: each node loads the new module at its next start.
    */
   setApp(app: string): void {
     if (this.file.app === undefined) this.#changeSettingWhileDown({ app }, "without --app");
@@ -301,7 +308,10 @@ export class LocalCluster {
     });
   }
 
-  /** Reads `cluster.json` again: after waiting for the lock, another command may have changed it. */
+  /**
+   * Reads `cluster.json` again. Another command may have changed the file while this command waited
+   * for the lock.
+   */
   reload(): void {
     const found = findCluster(this.#stateRoot, this.name);
     if (found === null) return;

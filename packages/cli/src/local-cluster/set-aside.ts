@@ -25,8 +25,8 @@ import { caPathOf, keyPathOf, readStoredCluster } from "./folders/stored-cluster
 const SET_ASIDE_FOLDER = "before-restore";
 
 /**
- * A cluster that was set aside. `file` is the content of its `cluster.json`, with the data
- * directory that the cluster had before it was moved.
+ * A cluster that was moved into `before-restore`. `file` is the content of its `cluster.json`.
+ * `file.directory` is still the path from before the move.
  */
 export interface SetAsideCluster extends FoundCluster {
   /** The cluster's folder in the state root. */

@@ -1,7 +1,7 @@
 /*
  * Besides its main port, a local node can listen on two "side ports": one for metrics and probes
- * over HTTP, and one for etcd's API. Each is stored as an offset from the main port, which is the
- * same for all nodes.
+ * over HTTP, and one for etcd's API. Each side port is stored as an offset from the node's main
+ * port. All nodes of a cluster use the same offsets.
  */
 import { CommandError } from "../shell/errors.ts";
 import type { LocalCluster } from "./local-cluster.ts";
@@ -21,8 +21,8 @@ export interface RequestedPorts {
   /** The first node's port for metrics and probes. */
   readonly httpPort?: number | undefined;
   /**
-   * The first node's port for etcd's API. True enables the API at its current port, or else at the
-   * default. False disables it.
+   * The first node's port for etcd's API, or a boolean that turns the API on or off. `true` keeps
+   * the current port, or uses the default port if the API was off.
    */
   readonly etcd?: number | boolean | undefined;
 }
@@ -129,7 +129,10 @@ export async function requireSidePortsFree(
   }
 }
 
-/** The offsets of a new cluster. @throws CommandError unless all the ports are free. */
+/**
+ * Computes the side port offsets for a new cluster.
+ * @throws CommandError unless all the ports are free.
+ */
 export async function planPortOffsets(
   nodes: readonly LocalNode[],
   requested: RequestedPorts,

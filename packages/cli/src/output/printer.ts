@@ -27,7 +27,7 @@ interface PrinterOptions {
   readonly hints: Hints;
   /** Only results and errors. */
   readonly quiet: boolean;
-  /** Also logs to stderr how the target was chosen and how each node replied. */
+  /** Also logs to stderr how the target cluster was chosen and how each node replied. */
   readonly verbose: boolean;
 }
 
@@ -102,7 +102,7 @@ export class Printer {
     const { stdout } = this.#options;
     const canAcceptMore = stdout.write(chunk) !== false;
     if (canAcceptMore || !(stdout instanceof EventEmitter)) return;
-    // The stream's own error handler decides whether the command goes on.
+    // Ignore a write error here. The error handler on stdout decides whether the command continues.
     await once(stdout, "drain").catch(() => undefined);
   }
 

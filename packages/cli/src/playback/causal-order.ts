@@ -25,6 +25,7 @@ interface MessageGroup {
   readonly receipts: TraceEvent<MessageFact>[];
   /** Sent and not yet received. */
   readonly inFlight: OrderedEvent[];
+  /** How many of `sends` are not yet in the merged list that {@link causalOrder} builds. */
   unmergedSends: number;
   unmergedReceipts: number;
 }
@@ -87,10 +88,11 @@ function hasMergedSend(group: MessageGroup | undefined): boolean {
 }
 
 /**
- * Whether a receive event must wait for more of its sender's events. It must if the events merged
- * so far have not brought the sender to the term or role in which it sent the message. This keeps
- * the order causal even if the trace no longer has the send event. `senderNextEvent` is the
- * sender's first event that is not yet merged.
+ * Whether a receive event must wait until more of its sender's events are merged. It waits while
+ * the sender has not yet reached the term or role in which it sent the message. For example, an
+ * AppendEntries of term 5 must come after its sender wins term 5. This keeps the order causal even
+ * if the trace no longer has the send event. `senderNextEvent` is the sender's first event that is
+ * not yet merged.
  */
 function awaitsSender(
   { fact }: TraceEvent<MessageFact>,
@@ -144,8 +146,8 @@ function groupByMessage(eventsByNode: EventsByNode): Map<TraceEvent, MessageGrou
 }
 
 /**
- * Computes a correction for each node's clock. It stays as close to the estimated skew as possible,
- * subject to no message arriving before it is sent.
+ * Computes a correction for each node's clock. The correction cancels the clock's estimated skew,
+ * and is then adjusted so that no message appears to arrive before it was sent.
  */
 function clockShifts(
   eventsByNode: EventsByNode,

@@ -8,9 +8,9 @@ import { parseNodeId, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
 /**
- * Clock skews below this are ignored as measurement noise. Skew is estimated by comparing a trace
- * page's last timestamp with the time at which the page was fetched. A recording stores that fetch
- * time only to within a quarter of a second.
+ * Clock skews below this are ignored as measurement noise. A node's trace is fetched in pages, and
+ * its skew is a page's last timestamp minus the time of the fetch. Saved recordings store the fetch
+ * time only to within 250 ms.
  */
 const SKEW_MIN_MS = 500;
 /** How many earlier spans are kept per node. A span is a part of a trace without gaps. */
@@ -28,8 +28,8 @@ export class ClusterTraces implements Traces {
   readonly #detailedEventsMax: number;
 
   /**
-   * @param detailedEventsMax - how many detailed events to keep per node. Collecting them makes
-   * reading much slower.
+   * @param detailedEventsMax - how many of each node's latest events to keep unfiltered, including
+   * heartbeats. Collecting them makes reading much slower.
    */
   constructor(detailedEventsMax = 0) {
     this.#detailedEventsMax = detailedEventsMax;

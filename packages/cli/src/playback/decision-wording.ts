@@ -12,9 +12,12 @@ export interface DecisionContext {
   readonly view: ReturnType<RaftCore["view"]>;
   readonly electionTicks: number;
   readonly isPreVoteEnabled: boolean;
-  /** The voters that support its campaign. */
+  /** The voters that support this node's campaign. */
   readonly supporters: readonly NodeId[];
-  /** The peer that sent the message being handled, or whose connection the current input concerns. */
+  /**
+   * The sender of the message being handled. If the core is handling a connection event instead,
+   * the peer at the other end.
+   */
   readonly peer: NodeId;
 }
 

@@ -51,7 +51,10 @@ export class DetailedEvents {
     if (this.events.length > 2 * this.#maxEvents) this.events = this.events.slice(-this.#maxEvents);
   }
 
-  /** Confirms the latest replayed events, or removes them if the replay diverged from the trace. */
+  /**
+   * Call once the replay has been compared with the node's recorded outputs. If `stateIfDiverged`
+   * is null, they matched, and the unconfirmed events are kept. Otherwise those events are removed.
+   */
   confirmOrRevert(stateIfDiverged: NodeSnapshot | null): void {
     if (stateIfDiverged !== null && this.#unconfirmedCount > 0) {
       this.events.splice(-this.#unconfirmedCount);

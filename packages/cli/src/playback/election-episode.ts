@@ -10,12 +10,9 @@ import { withFoldedPreVotes } from "./pre-vote-rounds.ts";
 import { isMessageEvent, isTransition, type TraceEvent, type Traces } from "./trace-event.ts";
 import { TraceCoverage } from "./trace-gaps.ts";
 
-/**
- * A node that learns the result more than this long after the election ended is not shown as taking
- * part.
- */
+/** How long after an election ends a node may learn the result, and still be shown as taking part. */
 const RESULT_WINDOW_MS = 1000;
-/** A pause of this length, with no message in flight, separates two attempts. */
+/** A pause of at least this length, with no message in flight, separates two election attempts. */
 const ATTEMPT_GAP_MIN_MS = 50;
 /**
  * Without a quorum, election rounds repeat indefinitely, so only this many of the first and the
@@ -33,7 +30,10 @@ export interface Election {
   readonly winner: NodeId | null;
 }
 
-/** The elections that the traces may show, oldest first. The last one has no winner. */
+/**
+ * Lists one election for each term with a known leader, oldest first. A final element without a
+ * winner stands for any election that is still in progress.
+ */
 export function findElections({ records }: Traces): Election[] {
   const leaders = new Map<number, NodeId>();
   for (const event of records.flatMap(({ electionEvents }) => electionEvents)) {
@@ -52,9 +52,10 @@ export function findElections({ records }: Traces): Election[] {
 }
 
 /**
- * Builds an episode: the steps in which the dashboard replays an election. Null if no trace shows a
- * campaign. The result's `atMs` is on the nodes' clocks. In the events, a fact of kind `turn` is a
- * transition of a node, such as becoming a candidate.
+ * Builds an episode: the steps in which the dashboard replays an election. Returns null if no trace
+ * shows a campaign. The result's `atMs` is on the nodes' clocks.
+ * Each trace event has a `fact`, which says what happened. The kind `turn` means that a node
+ * changed state, for example by becoming a candidate.
  */
 export function electionEpisode(
   traces: Traces,
@@ -110,10 +111,10 @@ function isCampaign({ fact }: TraceEvent): boolean {
 }
 
 /**
- * Whether to omit the step for an AppendEntries, or a reply to one, that was sent but has no
- * receive event. Such a message was not necessarily lost: only a few of a new leader's messages are
- * retained from each node's trace, and the two ends may retain different ones. So the send is shown
- * only if no other message of its type is shown on that link.
+ * Whether to hide an AppendEntries or AppendEntriesReply that has a send event but no receive
+ * event. Such a message was not necessarily lost. Only a few of a new leader's messages are kept
+ * from each node's trace, and the sender's and the receiver's may be different ones. So the send is
+ * shown only if no other message of its type is shown on that link.
  */
 function isRedundantSend(
   { message, receipt, from, to }: Delivery,

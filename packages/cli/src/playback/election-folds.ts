@@ -54,7 +54,10 @@ export function electionFoldRule(orderedEvent: OrderedEvent): FoldRule | undefin
   return replyFoldRule(delivery);
 }
 
-/** A reply that is lost, or that changes its recipient's role or term, stays a step of its own. */
+/**
+ * The rule for folding a reply. A reply is not folded if it is lost, or if it changes its
+ * recipient's role or term.
+ */
 function replyFoldRule(delivery: Delivery): FoldRule | undefined {
   const { from, to, message, receipt } = delivery;
   if (receipt === null || describeEffect(receipt) !== null) return undefined;

@@ -34,8 +34,8 @@ export interface FoldRule {
   readonly kind: string;
   readonly nodeId: NodeId;
   /**
-   * Builds the text that describes two or more folded steps together. Each step has its own rule,
-   * and only the last step's `clause` is called.
+   * Builds the text that describes two or more folded steps together. It is called only on the rule
+   * of the last of those steps.
    */
   readonly clause: (eventSteps: readonly EventStep[]) => string;
 }
@@ -54,8 +54,9 @@ export function formatNodeNames(eventSteps: readonly EventStep[]): string {
 
 /**
  * Builds one step for each sentence that `describe` returns for an event. Events without a sentence
- * only update the node states that later steps show. A `turn` event is a node's transition in an
- * election. If it reports a lost leader, that leader is shown as down.
+ * only update the node states that later steps show. An event of kind `turn` is a transition in an
+ * election, such as becoming a candidate. Its `lost` field names a leader whose process has exited,
+ * which is then shown as down.
  */
 export function buildSteps(
   orderedEvents: readonly OrderedEvent[],

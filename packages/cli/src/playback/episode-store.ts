@@ -11,8 +11,8 @@ import type { NodeHealth } from "../cluster/health/node-health.ts";
 import type { NodeLink } from "../dash-state/node-link.ts";
 
 /**
- * These limits bound memory use. An episode is an election or a write, stored as steps to replay.
- * It takes up to 100 KB, and usually a tenth of that.
+ * Limits on what is stored, to bound memory use. Each election or write is stored as an episode,
+ * which is a list of steps to replay. An episode takes up to 100 KB, and usually a tenth of that.
  */
 const ELECTIONS_MAX = 100;
 const WRITES_MAX = 400;
@@ -63,7 +63,10 @@ export class EpisodeStore {
   #writes: Episode[] = [];
   /** Elections up to this term are final, and are not built again. */
   #finalizedTerm = 0;
-  /** The cut network links that the nodes reported when the leader of each recent term appeared. */
+  /**
+   * For each recent term, the network links that were reported as cut when its leader was first
+   * seen.
+   */
   #cutsByTerm: { readonly term: number; readonly cuts: readonly LinkCut[] }[] = [];
 
   /** Oldest first. */
@@ -87,8 +90,9 @@ export class EpisodeStore {
   }
 
   /**
-   * @param leaders - the successive leaders as the dashboard saw them, which give the episodes
-   * their times
+   * Builds and stores an episode for each new election in `traces`.
+   * @param leaders - the successive leaders that the dashboard saw. They determine when each
+   * episode begins and is won.
    */
   addElections(traces: Traces, leaders: readonly LeaderPeriod[], nowMs: number): void {
     const elections = findElections(traces).filter(({ term }) => term > this.#finalizedTerm);
@@ -165,8 +169,8 @@ export class EpisodeStore {
 }
 
 /**
- * When the election began: when the dashboard saw the previous leader disappear. Elections that it
- * did not observe use `tracedMs`, from the nodes' clocks.
+ * When the election began, which is when the dashboard saw the previous leader disappear. If the
+ * dashboard did not see that, falls back on `tracedMs`, the time according to the nodes' traces.
  */
 function electionStartMs(
   { term }: Election,

@@ -1,8 +1,8 @@
 import type { NodeId, NodeStatus, Role } from "@quorate/wire";
 
 /**
- * Provides episodes from a live cluster or a recording. An episode is an election or a write, as
- * steps to replay.
+ * Provides episodes from a live cluster or a recording. An episode is one election or one write,
+ * broken into steps that the user can replay.
  */
 export interface EpisodeSource {
   /**

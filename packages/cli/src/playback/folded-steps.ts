@@ -10,8 +10,8 @@ import type { EventStep } from "./episode-steps.ts";
 import type { TraceCoverage } from "./trace-gaps.ts";
 
 /**
- * Returns the default view of a recorded `episode`, such as an election, with its steps folded.
- * Gaps in a node's trace are left out if that node was down.
+ * Returns the default view of a recorded `episode`, such as an election, with its steps folded. The
+ * notes about incomplete traces (`gaps`) are left out for nodes that were down.
  */
 export function foldEpisode(episode: Episode): Episode {
   const { foldedSteps: steps = [], unavailableNodes } = episode;
@@ -23,8 +23,9 @@ export function foldEpisode(episode: Episode): Episode {
 }
 
 /**
- * Leaves out the steps that send a message to a node that is down. Also leaves out a request if the
- * receiver's trace does not cover that moment, and no later message comes from the receiver.
+ * Leaves out the steps that send a message to a node that is down. Also leaves out a request whose
+ * receiver shows no sign of life: the receiver's trace does not cover that moment, and it sends no
+ * message later.
  */
 export function dropUnansweredSends(
   eventSteps: readonly EventStep[],
@@ -47,8 +48,8 @@ interface Group {
 }
 
 /**
- * Groups `eventSteps`, and returns one step per group. `orderedEvents` has all events, including
- * those without a step.
+ * Merges similar `eventSteps` into groups, and returns one step per group. `orderedEvents` has all
+ * trace events in causal order, including those that are not shown as a step.
  */
 export function foldSteps(
   orderedEvents: readonly OrderedEvent[],
@@ -83,8 +84,8 @@ function groupSteps(
   const stepsByEvent = Map.groupBy(eventSteps, ({ ordered }) => ordered);
   const groups: Group[] = [];
   /**
-   * For each node, the index of the last group in which it took part, and of the last in which its
-   * state changed.
+   * For each node: the index of the last group that involves the node, the index of the last group
+   * that changed its state, and that state.
    */
   const positionsByNode = new Map<
     NodeId,

@@ -16,13 +16,18 @@ import { validateCheckpoint, parseNodeId, parseRole, parseUint } from "./trace-p
 /** What a node decided on one input. */
 export interface Decisions {
   readonly transitions: (TermTransition & { readonly before: NodeSnapshot })[];
+  /**
+   * Set if the node refused a vote or pre-vote. `clause` is the reason, worded as part of a
+   * sentence.
+   */
   refusal: { readonly clause: string; readonly sendsNoReply: boolean } | null;
 }
 
 /**
- * The kinds of Raft core outputs, called effects, on which the replay must agree with the trace.
- * Each is either shown in playback, or proves that the replayed core decided as the real node did.
- * A `dice` effect records a random number that the core drew.
+ * The kinds of effects that must be the same in the replay and in the trace. An effect is an output
+ * of the Raft core; for example, `dice` records a random number that the core drew. Each kind
+ * listed is either shown in playback, or proves that the replayed core decided as the real node
+ * did.
  */
 const COMPARED_EFFECTS: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
 
@@ -96,7 +101,10 @@ export class NodeReplay {
     return this.#replay?.core ?? null;
   }
 
-  /** Applies the input `row`, which delivers `message` and had the recorded `effects`. */
+  /**
+   * Replays one input row of the trace. `message` is the Raft message that the row delivers, if
+   * any. `effects` are the outputs that the trace recorded for this input.
+   */
   step(row: Row, message: RaftMessage | null, effects: readonly Row[]): Decisions {
     const replay = this.#replay;
     if (replay === null) return this.#applyRecordedEffects(effects);

@@ -4,6 +4,10 @@ import type { EventStep } from "./episode-steps.ts";
 import { joinByPhrase, toDelivery, type VerbPhrase, describeRefusal } from "./message-wording.ts";
 import { isTransition } from "./trace-event.ts";
 
+/**
+ * One node's pre-vote requests and their replies. Playback narrates a trace as steps of one
+ * sentence each, and a whole round becomes one step.
+ */
 interface PreVoteRound {
   /** The sentence that introduces the round. */
   readonly openingSentence: string;

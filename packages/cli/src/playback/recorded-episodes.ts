@@ -40,8 +40,8 @@ export class RecordedEpisodes implements EpisodeSource {
   }
 
   /**
-   * Notes the cluster's state after an `input` line of the recording, which holds an update for the
-   * dashboard.
+   * Notes the cluster's state at one moment of the recording. Call it after applying each `input`
+   * line, which is a recorded update to the dashboard.
    */
   addClusterState(state: ClusterMoment): void {
     if (

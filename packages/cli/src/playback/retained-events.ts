@@ -38,8 +38,9 @@ export class RetainedEvents {
   #finishedElectionTerm = 0;
   #firstEntryStoredTerm = 0;
   /**
-   * How many of the last election events were derived by replaying the trace on a Raft core, and
-   * have not yet been checked against the outputs that the node recorded.
+   * The number of unconfirmed events at the end of `electionEvents`. Events are derived by
+   * replaying the node's trace on a Raft core. They are unconfirmed until that core's outputs have
+   * been compared with the outputs in the trace.
    */
   #unconfirmedCount = 0;
 
@@ -52,9 +53,9 @@ export class RetainedEvents {
   }
 
   /**
-   * Settles the unconfirmed election events. If `stateIfDiverged` is null, the replay matched the
-   * recorded outputs, and the events stay. Otherwise only the message events among them are kept,
-   * and they get `stateIfDiverged` as the node's state.
+   * Call after comparing the replay's outputs with the trace. Pass null if they matched, and the
+   * unconfirmed events are kept. If they diverged, pass the node's state. The unconfirmed events
+   * are then dropped, except for sent and received messages, which are given that state.
    */
   confirmOrRevert(stateIfDiverged: NodeSnapshot | null): void {
     if (stateIfDiverged !== null && this.#unconfirmedCount > 0) {
@@ -97,8 +98,9 @@ export class RetainedEvents {
 
   /** The term of the election that a message belongs to; null if it is routine. */
   electionTermFor({ kind, peer, message }: MessageFact, node: NodeReplay): number | null {
-    // Use the message's term if it is higher. Once the replay has diverged, `node.state` comes from
-    // the trace alone, which records a new term only after the new leader's first message.
+    // Use the message's term if it is higher, because `node.state.term` can lag. If the replayed
+    // core has diverged from the trace, `node.state` is read from the trace instead. The trace
+    // records a new term only after the new leader's first message.
     const term = Math.max(node.state.term, message.type === "AppendEntries" ? message.term : 0);
     this.#enterTerm(term);
     switch (message.type) {

@@ -16,7 +16,10 @@ export interface MessageFact {
   readonly kind: "send" | "receive";
   readonly peer: NodeId;
   readonly message: Message;
-  /** Why this node refused or ignored a request for a vote, if its trace leaves no doubt. */
+  /**
+   * Why this node refused or ignored a vote request. Null unless the trace shows the reason for
+   * certain.
+   */
   readonly refusalReason: string | null;
   /** This node had seen the peer's process exit, and had not heard from it since. */
   readonly isPeerDown: boolean;
@@ -30,7 +33,7 @@ export interface TransitionFact {
   readonly kind: "turn";
   readonly turn: "lostLeader" | "preVote" | "candidate" | "won" | "committed" | "other";
   readonly sentence: string;
-  /** With `lostLeader`: the leader, whose process has exited. */
+  /** For a `lostLeader` transition, the id of the leader whose process has exited. */
   readonly lost?: NodeId | undefined;
 }
 
@@ -75,9 +78,9 @@ export interface TraceEvent<F extends Fact = Fact> {
   readonly after: NodeSnapshot;
   readonly configuration: Configuration;
   /**
-   * More of the node's state after the event, computed by replaying the trace on a Raft core. Only
-   * the events in {@link NodeRecord.detailedEvents} have it. It is absent once the replay's outputs
-   * differ from the recorded ones.
+   * Additional state of the node after the event, computed by replaying the trace on a Raft core.
+   * Set only for the events in {@link NodeRecord.detailedEvents}, and only as long as the replay
+   * produces the same outputs as the trace recorded.
    */
   readonly detail?: NodeDetail | undefined;
   readonly detailBefore?: NodeDetail | undefined;
@@ -86,7 +89,10 @@ export interface TraceEvent<F extends Fact = Fact> {
    * a {@link NodeRecord}'s `detailedEvents`.
    */
   readonly previous?: Message | undefined;
-  /** This election attempt failed: the old leader was still active an election timeout later. */
+  /**
+   * Set on the last event of an election attempt that failed: one election timeout later, the old
+   * leader was still active.
+   */
   leaderSurvived?: true;
 }
 
@@ -162,7 +168,10 @@ export function messageEndpoints({ nodeId, fact }: TraceEvent<MessageFact>): {
   return fact.kind === "send" ? { from: nodeId, to: fact.peer } : { from: fact.peer, to: nodeId };
 }
 
-/** Equal for the send and the receipt of a message. Retries have the same key too. */
+/**
+ * Returns a key that matches a message's send event with its receive event. Retries of the message
+ * have the same key.
+ */
 export function messageKey(event: TraceEvent<MessageFact>): string {
   const { from, to } = messageEndpoints(event);
   return `${from} ${to} ${JSON.stringify(event.fact.message)}`;

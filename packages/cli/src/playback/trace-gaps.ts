@@ -11,8 +11,8 @@ import type { NodeRecord, TraceSpan, Traces } from "./trace-event.ts";
 const COVERAGE_TOLERANCE_MS = 15;
 
 /**
- * A message is drawn as lost if its recipient's trace continues for this long after the send
- * without showing it.
+ * A message is drawn as lost if its recipient's trace covers this much time after the send, and
+ * shows no arrival.
  */
 const LOST_AFTER_MS = 100;
 
@@ -36,8 +36,8 @@ export class TraceCoverage {
   }
 
   /**
-   * Whether the trace of `id` is unbroken from `fromMs` to `toMs`. Both are times on the episode's
-   * shared timeline: a node's own time plus its entry in `#clockShifts`.
+   * Whether the trace of `id` is unbroken from `fromMs` to `toMs`. Both times are corrected for
+   * clock skew: `#clockShifts` holds the offset to add to each node's own clock.
    */
   covers(id: NodeId, fromMs: number, toMs: number): boolean {
     const shift = this.#clockShifts.get(id) ?? 0;

@@ -12,8 +12,8 @@ export interface TraceLine {
 }
 
 /**
- * A checkpoint is a node's saved Raft state. It may have at most this many log entries, because a
- * replay holds every entry in memory. No real node reports more.
+ * The most log entries allowed in a checkpoint, which is a node's saved Raft state. The limit is
+ * needed because a replay holds every entry in memory. Real nodes never exceed it.
  */
 const CHECKPOINT_ENTRIES_MAX = 1_000_000;
 
@@ -41,8 +41,9 @@ export function parseRole(value: unknown): Role {
 }
 
 /**
- * Validates the values in a checkpoint that may end up on the screen. This must be done here,
- * because the Raft core loads a checkpoint without checks.
+ * Validates those values of a checkpoint that may be displayed. The Raft core loads a checkpoint
+ * without any checks. `image` is the core's state without its log, and `image.plain` holds the
+ * fields that are stored as plain JSON.
  */
 export function validateCheckpoint({ terms, image }: SavedCheckpoint): void {
   const { votedFor, leaderId } = image.plain;

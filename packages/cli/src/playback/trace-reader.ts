@@ -41,7 +41,10 @@ export class TraceReader {
   readonly #detailedEvents: DetailedEvents | null;
   readonly #clock = new TraceClock();
   readonly #downPeers = new Set<NodeId>();
-  /** The reasons for refused votes, kept until the trace shows the reply being sent. */
+  /**
+   * Why each vote was refused (`clause`), kept until the trace shows the reply being sent. `key`
+   * identifies that reply by its recipient, type and term.
+   */
   #pendingVoteRefusals: { readonly key: string; readonly clause: string }[] = [];
   /** Messages that are sent only once the disk write that they depend on is durable. */
   #deferredSends: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
@@ -307,6 +310,10 @@ export class TraceReader {
     this.#retainedEvents.addToWrites(this.#createEvent(fact, state.term, state));
   }
 
+  /**
+   * Records a transition in an election. `turn` is its kind, such as `candidate` or `won`. `lost`
+   * names a leader whose process has exited.
+   */
   #addTransition({ turn, term, sentence, lost }: TermTransition, after = this.#node.state): void {
     this.#retainedEvents.addToElection(
       this.#createEvent({ kind: "turn", turn, sentence, lost }, term, after),

@@ -4,8 +4,9 @@ import type { MessageFact, Message, NodeRecord, TraceEvent } from "./trace-event
 import { isMessageEvent, messageKey } from "./trace-event.ts";
 
 /**
- * Writes within this time of the last write are also candidates for replay. Traces are read at
- * slightly different times, so the very last write may be in only one trace.
+ * When a write is picked for replay, the candidates are the latest write and those up to this long
+ * before it. The latest write may be in only one node's trace, because the traces are read at
+ * slightly different times.
  */
 const CANDIDATE_WINDOW_MS = 500;
 
@@ -23,9 +24,9 @@ export interface Write {
 }
 
 /**
- * Picks a recent write for the dashboard to replay. A node's trace covers a write if it shows the
- * entry both arriving and being applied. The write that most traces cover is picked. In a tie, the
- * later write is picked.
+ * Picks a recent write for the dashboard to replay. It prefers the write that is covered by the
+ * most nodes' traces, and the later write in a tie. A trace covers a write if it shows the entry
+ * both arriving and being applied.
  */
 export function pickRecentWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
   // A leader's trace may flag each proposal as a client write or an internal command. Followers'
@@ -88,7 +89,8 @@ function toWrites({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
   }
   if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
   const { lastCommandIndex: index, prevLogTerm } = fact.message;
-  // Skip a message that may carry commands of earlier terms, which a new leader also sends.
+  // A new leader also sends entries of earlier terms. If `prevLogTerm` is an earlier term, the
+  // command may be such an entry, so skip the message.
   return index === null || prevLogTerm < term
     ? []
     : [{ index, term, leaderId: fact.peer, atMs, isFromClient: false }];
@@ -101,7 +103,7 @@ function toWrites({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
 function coveredIndexRange(
   writeEvents: readonly TraceEvent[],
   term: number,
-): [after: number, last: number] {
+): [startExclusive: number, endInclusive: number] {
   const first = writeEvents.find((event) => event.term === term);
   const last = writeEvents.findLast((event) => event.term === term && event.fact.kind === "apply");
   return [first?.before.lastIndex ?? 0, last?.fact.kind === "apply" ? last.fact.index : 0];
@@ -118,8 +120,8 @@ export function eventsForWrite(
   records: readonly NodeRecord[],
   { index, term, leaderId }: Write,
 ): EventsByNode {
-  // Filter first for speed: this runs four times per second of a recording, and nearly all retained
-  // events precede the entry.
+  // Filter first, for speed. This function runs four times for each second of recorded time, and
+  // nearly all events happened before the entry existed.
   const relevantEvents = new Map(
     records.map(({ nodeId, writeEvents }) => [
       nodeId,
@@ -127,7 +129,10 @@ export function eventsForWrite(
     ]),
   );
   const chosen = new Set<TraceEvent | undefined>();
-  /** Selects the first matching message that arrived, or else the first that was sent. */
+  /**
+   * Adds the send and receive events of one matching message to `chosen`. It takes the first
+   * message that was received or, if none was, the first that was sent.
+   */
   const choose = (from: NodeId, to: NodeId, matches: (message: Message) => boolean): void => {
     const messageEvents = (
       id: NodeId,

@@ -8,8 +8,9 @@ import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
 
 /**
- * Common signals that would kill this process and leave the child command running. A child of
- * `quorate lock`, for example, would then run without its lock.
+ * Common signals that are forwarded to the child command. Unhandled, they would kill this process
+ * and leave the child running. A child of `quorate lock`, for example, would then run without its
+ * lock.
  */
 const RELAYED_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2", "SIGALRM"] as const;
 const TERMINAL_SIGNALS: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
@@ -137,7 +138,10 @@ function toStartError(file: string, error: unknown): unknown {
 export class SignalRelay {
   readonly #listeners: readonly (readonly [NodeJS.Signals, () => void])[];
 
-  /** Unless `isDetached`, the terminal already delivers SIGINT and SIGQUIT to the command. */
+  /**
+   * SIGINT and SIGQUIT are forwarded only if `isDetached`. Otherwise the command already gets them
+   * from the terminal.
+   */
   constructor(
     forward: (signal: NodeJS.Signals) => void,
     { isDetached }: { readonly isDetached: boolean },
@@ -163,8 +167,9 @@ interface RunningProcess {
 }
 
 /**
- * A command and its descendants. On a terminal they share a process group with this program and the
- * rest of its pipeline, so signalling the group would hit unrelated processes.
+ * Finds a command's process and its descendants, so that they can be signalled one by one.
+ * Signalling their process group is not always safe: on a terminal, the group also contains this
+ * program and the rest of its shell pipeline.
  */
 class ProcessTree {
   readonly #pid: number;

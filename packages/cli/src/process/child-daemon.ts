@@ -1,4 +1,4 @@
-/* The test kit uses this file too, so it imports only from Node.js. */
+/* This file may import only Node.js built-ins, because the test kit uses it too. */
 import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
 
 /** How a daemon's process ended: its exit code, or the signal that ended it. */
@@ -13,7 +13,10 @@ interface ChildOptions extends SpawnOptions {
   readonly onExit?: (exit: DaemonExit, isExpected: boolean) => void;
 }
 
-/** A daemon that runs as a child of this process, across its restarts. */
+/**
+ * A daemon that runs as a child of this process. The same object is reused when the daemon
+ * restarts.
+ */
 export class ChildDaemon {
   readonly id: string;
   state: "running" | "paused" | "down" = "down";
@@ -41,7 +44,10 @@ export class ChildDaemon {
     return this.#child.pid;
   }
 
-  /** Returns at once. An exit counts as expected until {@link expectNoExit} is called. */
+  /**
+   * Starts the process, without waiting for it to be ready. If the process exits before
+   * {@link expectNoExit} is called, `onExit` reports the exit as expected.
+   */
   spawn(
     command: readonly string[],
     { onErrorOutput, onExit, ...options }: ChildOptions,

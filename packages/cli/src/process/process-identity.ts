@@ -28,8 +28,8 @@ function observeLinux(pid: number): ProcessObservation | null {
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const state = fields[0];
   const startTicks = fields[19];
-  // The state is only the main thread's, so check the thread count too. A thread that is still in
-  // fsync keeps the ports and locks held.
+  // `state` (Z: zombie, X: dead) describes only the main thread, so check the thread count too.
+  // Another thread may still be in fsync, and until it exits the process keeps its ports and locks.
   const hasExited = (state === "Z" || state === "X") && Number(fields[17]) <= 1;
   if (startTicks === undefined || hasExited) return null;
   // Ticks count from boot, so include the boot id to distinguish processes across reboots.
@@ -44,8 +44,8 @@ function observeLinux(pid: number): ProcessObservation | null {
 const UTC_SUFFIX = " UTC";
 
 /**
- * `ps` prints local times by default, which change with the machine's time zone. `inUtc` avoids
- * that.
+ * Observes a process by running `ps`. With `inUtc`, the start time is in UTC. Otherwise it is in
+ * local time, and so changes if the machine's time zone does.
  */
 function observeWithPs(pid: number, inUtc: boolean): ProcessObservation | null {
   let text: string;
@@ -72,9 +72,10 @@ export function observeProcess(pid: number, inUtc = true): ProcessObservation | 
 }
 
 /**
- * An id for the scope in which pids are unique. It combines the boot id with the pid namespace. On
- * Linux, `startTime` begins with the boot id. A host name would not do, because machines can share
- * one. Nor would the boot id alone, because containers share it.
+ * An id for the scope in which pids are unique: the boot id plus the pid namespace. The boot id is
+ * taken from `startTime`, which begins with it on Linux. A host name is not enough, because two
+ * machines can have the same name. Nor is the boot id alone, because all containers on a machine
+ * have the same boot id.
  */
 export function pidNamespaceId(startTime: string): string {
   try {

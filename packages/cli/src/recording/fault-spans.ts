@@ -23,11 +23,11 @@ export interface FaultSpan {
 }
 
 type Fault = Pick<FaultSpan, "label" | "text"> & {
-  /** For missing nodes, when the last of them fell silent. */
+  /** For the kinds `down` and `no reply`: when the last of the affected nodes stopped replying. */
   readonly sinceMs?: number;
 };
 
-/** Why and since when each missing node is missing, by address. */
+/** The nodes that are down or not replying, by address, each with the time at which that began. */
 type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
 
 /**
@@ -58,8 +58,8 @@ export class FaultSpans {
   }
 
   /**
-   * Updates whether a node is missing. A node that was down stays down until it replies, even
-   * though it already accepts connections while it starts.
+   * Updates the node's entry in `#absences`. A node that was down counts as down until it replies.
+   * Accepting a connection is not enough, because a node does that while it is still starting.
    */
   #trackAbsence({ address, linkState, lostAtMs }: NodeLink, atMs: number): void {
     const previousAbsence = this.#absences.get(address);

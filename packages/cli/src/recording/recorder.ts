@@ -13,8 +13,8 @@ import { RECORDING_VERSION } from "./recording-file.ts";
 const POLL_MS = 250;
 /**
  * The most trace pages to read from a node after recording ends. Without a limit, a node that
- * produces pages faster than they are read would delay shutdown forever. The limit is more than a
- * node retains, so it cuts off nothing from before the end.
+ * produces pages faster than they are read would delay shutdown forever. A node keeps fewer pages
+ * than this, so the limit loses nothing that happened during the recording.
  */
 const PAGES_AFTER_END_MAX = 64;
 
@@ -25,7 +25,7 @@ const PAGES_AFTER_END_MAX = 64;
 export class Recorder {
   bytes = 0;
   events = 0;
-  /** How many times a node evicted part of its trace before it was read. */
+  /** How many times a node discarded trace data that the recorder had not read yet. */
   gaps = 0;
   /** The nodes that rejected the trace request, with the reason. */
   readonly refusals: Map<string, string> = new Map();
@@ -57,7 +57,8 @@ export class Recorder {
       const { report, address } = input;
       if (report.kind === "events") this.events += report.events.length;
       if (report.kind !== "state" || report.via !== undefined) return;
-      // One reader per node, using the address that it last reported from.
+      // Start one trace poller per node. The poller uses the address from which the node last sent
+      // its status.
       this.#addresses.set(report.status.nodeId, address);
       const id = report.status.nodeId;
       if (!tracePollers.has(id)) tracePollers.set(id, this.#pollTrace(id, signal));

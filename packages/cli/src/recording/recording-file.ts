@@ -29,10 +29,10 @@ interface RecordingLine {
 }
 
 /**
- * Reads a file from `quorate record`, and yields the dashboard's state after each line. A truncated
- * last line is tolerated, because the recorder may have been killed.
- * @param episodes - receives the file's Raft traces, from which it extracts elections and writes
- * for replay
+ * Reads a file written by `quorate record`, and yields the dashboard's state after each line. A
+ * truncated last line is tolerated, because the recorder may have been killed.
+ * @param episodes - a collector that is given the file's Raft traces, and finds the elections and
+ * writes that can be replayed
  * @throws CommandError if the file is not a recording, or is damaged.
  */
 export async function* readRecording(

@@ -51,7 +51,10 @@ interface Bar {
   readonly labels: readonly string[];
 }
 
-/** One row for each kind of fault that occurred, and below them one for each node's roles. */
+/**
+ * Draws an SVG timeline. It has a row for each kind of fault that occurred, and then a row for each
+ * node that shows its roles over time.
+ */
 export function timelineChart(run: RunSummary): string {
   const kinds = FAULT_KINDS.filter((kind) => run.faults.some((fault) => fault.kind === kind));
   const faultRows = kinds.flatMap((kind, row) => {

@@ -37,7 +37,7 @@ export interface RunSummary {
  */
 const DRAW_DELAY_AFTER_ELECTION_MS = 1000;
 const DRAWN_ELECTIONS_MAX = 6;
-/** About a day of samples. A page with more would be unusable. */
+/** About a day of samples. A report with more would be unusable. */
 const DATA_POINTS_MAX = 200_000;
 
 /** `requestedDrawTimesMs` are the times, relative to the start, at which to draw the logs. */
@@ -94,8 +94,8 @@ export async function summarize(
 }
 
 /**
- * If `period` is an outage, makes it start at the node's last reply instead of when the silence was
- * noticed.
+ * If `period` is an outage (its term is null), moves its start back to the node's last reply. As
+ * recorded, an outage starts only when the node's silence was noticed.
  */
 function backdateIfOutage(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
   const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === period.id)?.lostAtMs;
@@ -181,6 +181,10 @@ function toSample({ atMs, cluster }: RecordedState): Sample {
   };
 }
 
+/**
+ * The elections won in this state's batch of node events. `arePast` marks events from before the
+ * recorder connected to the node. Those are timed by the node's clock, not by their arrival.
+ */
 function electionsIn({ input, atMs, startMs, cluster }: RecordedState): RunSummary["elections"] {
   if (input.kind !== "link" || input.report.kind !== "events") return [];
   const { events, arePast } = input.report;

@@ -10,9 +10,9 @@ function applyCommand({ id, lost }: RecoveryPlan): string {
 
 /**
  * Prints what a recovery from quorum loss would keep and lose, and the command that starts it. A
- * recovery creates a new cluster history from the best surviving log. The output calls such a
- * history a "lineage". It calls a survivor "sealed" once that node has stopped running Raft for the
- * recovery.
+ * recovery creates a new cluster from the best surviving log. The output uses two special terms:
+ * - To "found a new lineage" is to create that new cluster.
+ * - A "sealed" node has stopped running Raft, in preparation for the recovery.
  */
 export function printPlan(printer: Printer, assessment: Assessment): void {
   const { plan, survivors, source, lost, ignored } = assessment;

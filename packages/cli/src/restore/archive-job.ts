@@ -33,7 +33,10 @@ export function resolveArchive(path: string): string | null {
   return exists ? resolve(local) : null;
 }
 
-/** @throws CommandError if the target cannot be read, or the helper fails. */
+/**
+ * Runs the helper process on the archive at `location`, and returns the helper's result.
+ * @throws CommandError if the archive cannot be read, or the helper fails.
+ */
 export async function runArchiveJob<Result>(
   context: CommandContext,
   location: string,

@@ -41,8 +41,8 @@ export function checkTlsRequirement({ header, path }: BackupArgument, isSecure: 
 /**
  * Checks that `quorate up` may start this existing cluster. `backup` is the argument of `--from`,
  * if any.
- * @throws CommandError `localConflict` if an unfinished restore needs its backup again, or if a
- * backup is given although no restore is unfinished.
+ * @throws CommandError `localConflict` if a backup is needed to resume an interrupted restore but
+ * is missing, or if a backup is given but there is no restore to resume.
  */
 export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgument | null): void {
   const { name, file } = cluster;

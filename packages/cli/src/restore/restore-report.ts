@@ -47,9 +47,9 @@ export function printRestore(
 }
 
 /**
- * The field `restored` of a command's JSON result. `origin` is the id of the restored cluster's new
- * history, and `first` is the state that it began with. `bypassed` lists the missing or damaged
- * archive objects that the restore skipped.
+ * Builds the `restored` field of a command's JSON result. `origin` is the unique id that the
+ * restore gave the new cluster, and `first` describes that cluster's initial state. `bypassed`
+ * lists the missing or damaged archive objects that the restore skipped.
  */
 export function restoreFields(
   { id, header, archive, path }: BackupArgument,

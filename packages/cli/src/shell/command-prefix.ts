@@ -39,8 +39,9 @@ function searchPathOf(environment: Environment): string[] {
 }
 
 /**
- * Whether `path` runs `script`. Package managers install either a symlink or a shell shim; any
- * executable with our name that is not a symlink is assumed to be such a shim.
+ * Whether executing `path` would run `script`. Package managers install a command as either a
+ * symlink or a wrapper shell script. A symlink must resolve to `script`. Any other executable is
+ * assumed to be a wrapper for `script`.
  */
 function runsScript(path: string, script: string): boolean {
   try {
@@ -52,8 +53,9 @@ function runsScript(path: string, script: string): boolean {
 }
 
 /**
- * Whether `npx quorate` would run this program from the working directory. That is assumed if the
- * nearest enclosing project with `node_modules/.bin/quorate` contains `script` anywhere.
+ * Whether `npx quorate` would run this program from the working directory. Searches upwards for the
+ * nearest folder that has `node_modules/.bin/quorate`, and assumes so if `script` is anywhere below
+ * that folder.
  */
 function belongsToProject(workingDirectory: string, script: string): boolean {
   for (let folder = workingDirectory; ; folder = dirname(folder)) {

@@ -41,7 +41,10 @@ export class Hints {
     this.#endpoints = endpoints;
   }
 
-  /** Makes later hints use the same credentials. Environment variables carry over by themselves. */
+  /**
+   * Adds these credential flags to later hints. Credentials from environment variables need no
+   * flags, because a pasted command runs in the same environment.
+   */
   setAccessFlags(flags: readonly string[]): void {
     this.#accessFlags = flags.map((word) => `${quoteForShell(word)} `).join("");
   }
@@ -62,7 +65,10 @@ export class Hints {
     });
   }
 
-  /** Like {@link rewrite}, for help text, whose examples select no cluster. */
+  /**
+   * Rewrites help text. Unlike {@link rewrite}, this changes only how the program is invoked, and
+   * adds no flags.
+   */
   rewriteHelp(text: string): string {
     return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#commandPrefix} `);
   }

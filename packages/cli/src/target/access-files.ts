@@ -52,8 +52,8 @@ function loadCredentials(file: CredentialsSource): Credentials {
 }
 
 /**
- * The absolute path of a regular credentials file, which can be read again after it is replaced.
- * Null for a pipe or for inline credentials.
+ * The absolute path of the credentials file, so that it can be read again if the file is replaced.
+ * Null if the credentials come from a pipe or are given inline.
  */
 function rereadablePath({ path }: CredentialsSource): string | null {
   return !isFileContents(path) && statSync(expandTilde(path)).isFile()
@@ -107,7 +107,11 @@ export class AccessFiles {
     return null;
   }
 
-  /** @param cluster the target, if it is a local cluster. @throws CommandError `usage`. */
+  /**
+   * Returns the connection settings, and what is known about the target cluster.
+   * @param cluster The target if it is a local cluster, and otherwise null.
+   * @throws CommandError `usage`.
+   */
   accessTo(cluster: LocalCluster | null): TargetConnection {
     const config = this.#configFor(cluster);
     const credentialsSource = this.#chooseCredentials(cluster, config);
@@ -130,7 +134,10 @@ export class AccessFiles {
     return (this.#config ??= readDaemonConfig(file, this.#context.environment));
   }
 
-  /** QUORATE_CONFIG is ignored if the command line names another cluster. */
+  /**
+   * The daemon configuration to use, if any. QUORATE_CONFIG is ignored if the target is a local
+   * cluster, or if `--credentials` is for a different cluster than that configuration.
+   */
   #configFor(cluster: LocalCluster | null): DaemonConfig | null {
     const { config, credentials } = this.#context.options;
     if (config === null) return null;
@@ -146,8 +153,8 @@ export class AccessFiles {
   }
 
   /**
-   * Flags take precedence over environment variables, and a credentials file over the cluster key
-   * that a configuration names.
+   * Chooses the credentials to use. Flags take precedence over environment variables. Within each
+   * group, a credentials file takes precedence over the configuration's `cluster-key` setting.
    */
   #chooseCredentials(
     cluster: LocalCluster | null,
@@ -169,7 +176,10 @@ export class AccessFiles {
     );
   }
 
-  /** QUORATE_CREDENTIALS, unless a flag names another cluster. */
+  /**
+   * The credentials in QUORATE_CREDENTIALS. Null if it is unset, or if they are for a different
+   * cluster than the one chosen by `--name` or `--config`.
+   */
   #credentialsFromEnvironment(
     cluster: LocalCluster | null,
     config: DaemonConfig | null,

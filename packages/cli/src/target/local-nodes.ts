@@ -131,8 +131,8 @@ function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
 /**
  * Waits until the started nodes have caught up, and prints the outcome. Gives up after `--timeout`
  * without progress.
- *
- * @throws CommandError `failed` if a restore or recovery has replaced the data of one of them.
+ * @throws CommandError `failed` if a node's data is superseded (health `replaced`), which means
+ * that it dates from before a restore or recovery of the cluster.
  */
 export async function reportCatchUp(
   context: CommandContext,

@@ -58,8 +58,8 @@ export async function observeTargetWithFaults(context: CommandContext): Promise<
 export const MEMBER_HELP = "a node name, leader, follower or random";
 
 /**
- * Resolves each node name or selector to one member's id. `follower` and `random` pick a node that
- * is not otherwise named, so that `link n1 follower` names two different nodes.
+ * Resolves each node name or selector to one member's id. The selectors `follower` and `random`
+ * avoid the other nodes in `names`, so `quorate link n1 follower` refers to two different nodes.
  */
 export function resolveMembers(
   names: readonly string[],
@@ -163,7 +163,10 @@ export function reportsOf(
   return report.nodes.filter(({ id }) => nodes.some((node) => node.id === id));
 }
 
-/** Sends a request to each of these nodes, using a temporary client. */
+/**
+ * Sends a request to each of these nodes, using a temporary client. Each {@link CutOutcome} holds
+ * one node's error, or null if that node accepted the request.
+ */
 export async function sendToNodes(
   observed: ObservedCluster,
   nodes: readonly NodeAddress[],

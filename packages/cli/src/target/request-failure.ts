@@ -25,8 +25,8 @@ const DIAGNOSIS_TIMEOUT_MS = 300;
 
 interface FailureHandling {
   /**
-   * Null if the error code alone does not decide the exit reason. {@link exitReasonOf} then also
-   * considers whether the request may have taken effect.
+   * The name of the CLI's exit code for this error. Null if that also depends on whether the
+   * request may have taken effect, in which case {@link exitReasonOf} decides.
    */
   readonly exitReason: ExitReason | null;
   /** Whether the request itself is the cause, and not the cluster's health. */
@@ -113,7 +113,7 @@ function remediesOf({ code, reason }: RequestError): readonly string[] {
   );
 }
 
-/** Whether the state of the other nodes has nothing to do with the failure. */
+/** Whether the request itself caused the failure, so that the cluster's health need not be examined. */
 function isCausedByRequest({ code, outcome, reason }: RequestError): boolean {
   if (outcome === "unknown") return false;
   if (reason === "invalidTarget" || reason === "tooManyLeases") return true;
@@ -171,10 +171,11 @@ function failureMessage(
     case "outcomeUnknown":
       return `the outcome is unknown: the request was sent and not confirmed (${waited})`;
     case "notApplied":
-      // A stale read needs no leader, so the node's own message explains it best.
+      // `behind` means that the node has not applied the requested revision yet. Keep that message
+      // instead of blaming a missing leader, because a stale read needs no leader.
       if (failedRequest.error.code === "behind") return failedRequest.error.message;
-      // A follower can be overloaded too, for example by backup requests. So do not blame a missing
-      // leader, as the messages below do.
+      // Keep the node's own message here too. The messages below blame a missing leader, but any
+      // node can be overloaded, for example a follower that serves backups.
       if (failedRequest.error.code === "overloaded") {
         return `${failedRequest.error.message} (${waited})`;
       }

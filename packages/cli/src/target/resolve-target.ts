@@ -94,8 +94,8 @@ export function findLocalClusterOrCopy(context: CommandContext): LocalCluster | 
 
 /**
  * The local cluster that a command acts on, chosen by {@link findLocalClusterOrCopy}.
- *
- * @throws CommandError `localConflict` for a copy, because its nodes have the original's addresses.
+ * @throws CommandError `localConflict` if the folder is a copy of another cluster's folder.
+ * Requests to its nodes' addresses would reach the original cluster.
  */
 function findLocalCluster(context: CommandContext): LocalCluster | null {
   const cluster = findLocalClusterOrCopy(context);

@@ -5,8 +5,8 @@ import { explainDenial } from "../connection/denial.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * The value of `Target.rule` when no endpoints were given and there is no local cluster. `rule`
- * says where the endpoints came from, and is shown in error messages.
+ * The value of `Target.endpointsSource` when no endpoints were given and there is no local cluster.
+ * It is shown in error messages.
  */
 export const DEFAULT_ENDPOINT_SOURCE =
   "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";

@@ -26,9 +26,9 @@ export class ClusterFaults {
   }
 
   /**
-   * Waits for an active leader, and resolves with its id. `timeout` is in ms, or empty for the
-   * default. It is a string because calls arrive from the test's process as JSON, which cannot
-   * carry Infinity.
+   * Waits for an active leader, and resolves with its id. `timeout` is a number of ms as a string,
+   * or "" for the default. A string is used because calls arrive from the test's process as JSON,
+   * which cannot represent Infinity.
    */
   async leader(timeout = ""): Promise<string> {
     const timeoutMs = timeout === "" ? LEADER_TIMEOUT_MS : Number(timeout);
@@ -119,8 +119,9 @@ export class ClusterFaults {
   }
 
   /**
-   * Whether a connected majority follows this leader. A deposed leader still claims its role for a
-   * moment, and followers that are cut off still name it.
+   * Whether a connected majority follows this leader. Reported roles alone are not enough: a
+   * deposed leader still claims to lead for a moment, and followers that are cut off still report
+   * their old leader.
    */
   #isActiveLeader(
     { nodeId, role, currentTerm, members }: NodeStatus,

@@ -64,8 +64,8 @@ function cleanUpAndExit(): void {
 }
 
 /**
- * Starts daemons in `folder`, and waits for a leader. Their ports stay claimed until this process
- * exits.
+ * Starts daemons in `folder`, and waits for a leader. The daemons' ports stay reserved until this
+ * process exits.
  */
 async function start(plan: ClusterPlan): Promise<KeptCluster> {
   const { size, restoreFrom, settings: userSettings = {} } = plan;

@@ -119,7 +119,10 @@ function partialPath(file: string): string {
   return `${file}.part`;
 }
 
-/** Follows symbolic links to a file, because renaming would replace the link itself. */
+/**
+ * Resolves symbolic links. Otherwise, renaming the finished export to `file` would replace the link
+ * instead of its target.
+ */
 async function followSymlinks(file: string): Promise<string> {
   const path = toFsPath(file);
   const linkStats = await lstat(path).catch(() => null);
@@ -132,8 +135,8 @@ async function followSymlinks(file: string): Promise<string> {
       try: ["omit the file, to write to standard output"],
     });
   }
-  // Resolve one link at a time, because `realpath` fails if the target is missing. It is missing
-  // after an interrupted export, when only the `.part` file exists.
+  // Resolve one link at a time, because `realpath` fails if the link's target does not exist. That
+  // is the case after an interrupted export, which leaves only the `.part` file.
   const linkTarget = textOfBytes(await readlink(path, "buffer"));
   return followSymlinks(isAbsolute(linkTarget) ? linkTarget : `${folder}/${linkTarget}`);
 }

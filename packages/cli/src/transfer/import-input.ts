@@ -29,7 +29,7 @@ export class ImportInput {
   totalKeys: number | null = null;
   /** Keys that were skipped because they had a lease. */
   skippedLeasedKeys = 0;
-  /** The line after the last one that the consumer of {@link keys} has dealt with. */
+  /** The number of the first line that the consumer of {@link keys} has not processed yet. */
   nextLine: number;
   readonly #context: CommandContext;
   readonly #file: string;
@@ -75,8 +75,9 @@ export class ImportInput {
   }
 
   /**
-   * Recognizes the format and validates the input, so that nothing is written from an invalid one.
-   * JSON lines from a pipe cannot be read twice, and are validated by {@link keys}.
+   * Detects the input's format and validates the whole input, so that an invalid input causes no
+   * writes. The exception is JSON lines from a pipe, which cannot be read twice. {@link keys}
+   * validates those as it reads them.
    */
   async open(): Promise<void> {
     const source = await this.#openSource();

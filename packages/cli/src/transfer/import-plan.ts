@@ -15,7 +15,7 @@ import type { KeyWithLineNumber } from "./read-keys.ts";
 
 type ImportAction = "create" | "change" | "leave";
 
-/** The JSON of a dry run lists this many keys. Its counts cover all of them. */
+/** The maximum number of keys listed in a dry run's JSON output. The totals still count every key. */
 const PLAN_KEYS_MAX = 10_000;
 
 /** Prints what an import would do with each of its keys. */

@@ -53,6 +53,7 @@ const BINARY_FILE_ERRORS: Readonly<Record<FileKind, readonly [what: string, reme
 export interface SourceOptions {
   /** Default: detected from the content. */
   readonly format?: ImportFormat | undefined;
+  /** Whether each field of a nested JSON object becomes its own key, such as `a/b`. */
   readonly flatten: boolean;
 }
 

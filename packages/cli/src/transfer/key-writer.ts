@@ -69,7 +69,10 @@ export class KeyWriter {
     return { summary, kind: "ImportResult", fields: { written, unchanged } };
   }
 
-  /** The first line that may not be in the store, or null if all added keys are. */
+  /**
+   * The number of the first input line whose key may not have been written. Null if all added keys
+   * have been written.
+   */
   get firstUnwrittenLine(): number | null {
     const [oldest = this.#openBatch] = this.#unconfirmedBatches.keys();
     return oldest.keys[0]?.line ?? null;
@@ -92,7 +95,10 @@ export class KeyWriter {
     if (this.#openBatch.keys.length === BATCH_MAX_KEYS) await this.#sendWithBackpressure();
   }
 
-  /** Resolves once all added keys are in the store. @throws as `add`. */
+  /**
+   * Resolves once all added keys are in the store.
+   * @throws the error of the first batch that failed.
+   */
   async flush(): Promise<void> {
     await this.flushWithoutThrowing();
     this.#throwIfFailed();

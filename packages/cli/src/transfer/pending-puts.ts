@@ -69,7 +69,8 @@ class BatchDiff {
     const key = this.#unseen.get(keyText);
     if (key === undefined) return;
     this.#unseen.delete(keyText);
-    // With another lease the key would expire at the wrong time, even if its value matches.
+    // Compare the lease too. A key that has the right value but the wrong lease would expire at the
+    // wrong time.
     const isUpToDate = lease === (key.lease ?? null) && Buffer.compare(value, key.value) === 0;
     if (!isUpToDate && !this.#keepsExistingKeys) this.#changed.push({ key, modRevision });
   }

@@ -9,13 +9,13 @@ import { LINE_MAX_CHARACTERS, InvalidLineError, parseLine } from "./record-line.
 /** A key and its line number. */
 export interface KeyWithLineNumber extends KeyLine {
   readonly line: number;
-  /** The lease to attach it to, which must exist. Default: none. */
+  /** The lease to attach the key to. The lease must already exist. Default: none. */
   readonly lease?: LeaseId | null;
 }
 
 /**
- * Reads the keys from one export, several concatenated exports, or bare key lines.
- *
+ * Reads the keys from one export, from several concatenated exports, or from key lines without an
+ * export's header and final line.
  * @throws CommandError `usage` for an invalid line or a truncated file.
  */
 export async function* readKeys(input: Input): AsyncGenerator<KeyWithLineNumber> {
@@ -41,8 +41,8 @@ export async function* readKeys(input: Input): AsyncGenerator<KeyWithLineNumber>
     throw error instanceof EncodingError ? wrongEncodingError(error) : error;
   }
   if (lastLineText === "") throw emptyInputError();
-  // If the invalid last line is inside an export and lacks its closing brace, report a truncated
-  // file instead.
+  // The last line may be invalid. If it is inside an export and lacks its closing brace, skip this
+  // error, so that the file is reported as truncated.
   if (lineError !== null && (!reader.isInsideExport || lastLineText.endsWith("}"))) {
     throw invalidInputError(`line ${lineNumber}`, lineError);
   }

@@ -4,8 +4,9 @@ import { parseShallowJson } from "@quorate/wire/text";
 import { jsonBytes, jsonCount, jsonLine, plainJsonLine } from "../output/json.ts";
 
 /*
- * An export is JSON lines: a header, one line per key, and a final line with the key count. Without
- * the final line it is truncated. Hand-written files may consist of key lines alone.
+ * An export consists of JSON lines: a header, one line per key, and a final line with the key
+ * count. A missing final line means that the export was truncated. Hand-written files may consist
+ * of key lines alone.
  */
 
 /** The first line. */

@@ -8,9 +8,9 @@ const DEFAULT_TIME_LIMIT_MS = 120_000;
 const PROGRESS_INTERVAL_MS = 1_000;
 
 /**
- * The progress of a linearizability check, reported at most once a second and when the file has
- * been read. The checker splits the history into independent `partitions`, of which `decided` have
- * a verdict so far.
+ * The progress of a linearizability check. It is reported at most once a second, plus once when
+ * reading ends. The checker splits the history into independent parts: `partitions` is their
+ * number, and `decided` is how many have a verdict so far.
  */
 export type FileCheckProgress =
   | { readonly kind: "reading"; readonly lines: number }
@@ -27,7 +27,7 @@ export interface FileCheckOptions {
   readonly input?: NodeJS.ReadableStream;
   /** Time limit for the check, excluding reading. Default: two minutes. */
   readonly budgetMs?: number;
-  /** Whether to use the log positions recorded with the operations to order them. Default: true. */
+  /** Whether to order the operations by their recorded Raft log positions. Default: true. */
   readonly usePositions?: boolean;
   readonly onProgress?: (progress: FileCheckProgress) => void;
   /** Aborts the check immediately. */

@@ -16,8 +16,8 @@ export interface FaultRecord {
   /** How long the fault lasted; null until it is healed. */
   heldMs: number | null;
   /**
-   * The time from injecting the fault until writes resumed, that is, until a newly started write
-   * was acknowledged. Null if none was.
+   * The time from injecting the fault until a write that began after the injection was
+   * acknowledged. Null if no such write was acknowledged.
    */
   writesResumedAfterMs: number | null;
   /** From healing until all nodes followed one leader and had caught up; null on timeout. */
@@ -98,8 +98,8 @@ export class Nemesis {
   }
 
   /**
-   * Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster
-   * serves again.
+   * Injects one fault, and sometimes another while the first is still active. Then heals them, and
+   * waits for the nodes to catch up.
    */
   async #runFaultRound(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { random, kinds } = this.#options;

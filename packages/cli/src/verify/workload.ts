@@ -13,8 +13,8 @@ import {
 } from "./operation-runner.ts";
 
 /**
- * How far the rate limiter may fall behind its schedule. Turns that were missed longer ago are
- * skipped, so that no burst of operations follows an outage.
+ * How far the rate limiter may fall behind its schedule. Operations that are overdue by more than
+ * this are skipped, so that no burst of operations follows an outage.
  */
 const SCHEDULE_LAG_MAX_MS = 100;
 
@@ -24,8 +24,8 @@ const COUNTER_KEYS = 2;
 const CHAIN_KEYS = 2;
 
 /**
- * Contended keys are replaced after this many uses, so that each key's history stays short enough
- * for the linearizability checker.
+ * After this many uses, the hot keys and counter keys are replaced by a new generation of keys.
+ * That keeps each key's history short enough for the linearizability checker.
  */
 const USES_PER_GENERATION = 1500;
 
@@ -40,7 +40,8 @@ const HOT_FRACTION = 0.6;
 
 export interface WorkloadOptions {
   /**
-   * `host:port` of the nodes. Some reads are pinned to each of them. Other nodes are discovered.
+   * The `host:port` addresses of the nodes. Clients discover any other nodes themselves. Some reads
+   * are sent to one specific endpoint, chosen at random.
    */
   readonly endpoints: readonly string[];
   /** The number of concurrent clients, each with one operation in flight. */
@@ -200,7 +201,8 @@ const STEP_PERCENTAGES: readonly (readonly [number, Step])[] = [
 ];
 
 /**
- * The fraction of reads that are pinned to one node, since followers also serve linearizable reads.
+ * The fraction of reads that are sent to one randomly chosen node. This tests the followers, which
+ * also serve linearizable reads.
  */
 const PINNED_READ_FRACTION = 0.6;
 
@@ -251,7 +253,10 @@ async function writeOnCondition(context: StepContext): Promise<OperationOutcome[
   return [outcome, writeOutcome];
 }
 
-/** Increments a counter. Its value is the count, as in `7:`, followed by a unique suffix. */
+/**
+ * Increments a counter. The stored value is the count, a colon, and a suffix that makes the value
+ * unique.
+ */
 async function increment(context: StepContext): Promise<OperationOutcome[]> {
   const { runner, random, keys } = context;
   const key = keys.counter(random);

@@ -11,7 +11,7 @@ import { countElections, electionsIn, announcesLeader } from "./elections.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { describeHealth } from "../cluster/reports/cluster-wording.ts";
 
-/** A median sync or a round trip longer than this is reported as slow. */
+/** A median disk sync time or a network round trip above this is reported as slow. */
 const SLOW_LATENCY_MS = 10;
 /** A p99 latency of syncs or writes above this is reported as slow. */
 const SLOW_P99_MS = 50;
@@ -30,10 +30,7 @@ export interface Evidence {
 }
 
 export interface Answer {
-  /**
-   * True if the cluster has the problem that the user asked about, such as having no leader. The
-   * name is that of the field in the JSON output.
-   */
+  /** True if the problem that the user asked about, such as having no leader, really exists. */
   readonly isSo: boolean;
   readonly verdict: string;
   /** In the order in which to fix them. */
@@ -194,9 +191,9 @@ function explainMissingQuorum(leader: NodeStatus, index: LogIndex, quorum: numbe
 }
 
 /**
- * Whether the node can write to its disk. An injected full or failing disk shows in `storageState`
- * only after the next write. So this also checks `aimedFaults`, which lists the faults injected
- * into this node.
+ * Whether the node can write to its disk. Besides `storageState`, this checks `aimedFaults`, the
+ * faults injected into the node. An injected disk fault does not change `storageState` until the
+ * next write.
  */
 function canWrite({ storageState, aimedFaults = [] }: NodeStatus): boolean {
   return (

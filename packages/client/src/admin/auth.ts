@@ -53,8 +53,8 @@ export interface RevokeCertificateOptions extends RequestOptions {
 
 export interface AuthChangeOptions extends RequestOptions {
   /**
-   * If `requireTls` would lock out connected clients: `false` refuses, `true` proceeds, and the
-   * default proceeds with a warning.
+   * What to do if the change `requireTls` would lock out connected clients. With `false`, the
+   * change is refused. With `true`, it is applied. By default, it is applied with a warning.
    */
   readonly force?: boolean;
 }
@@ -274,8 +274,8 @@ export class Auth {
   }
 
   /**
-   * Finds a client that is connected without TLS, by asking every node. The leader checks that the
-   * members are ready for TLS, but does not know their clients.
+   * Finds a client that is connected without TLS, by asking every node. The leader cannot do this
+   * check, because it does not know which clients are connected to the other members.
    */
   async #findPlaintextClient({ timeoutMs, signal }: RequestLimits): Promise<string | null> {
     const limits = { timeoutMs: Math.min(timeoutMs / 3, STATUS_TIMEOUT_MS), signal };
@@ -291,8 +291,8 @@ function invalidError(message: string): RequestError {
 }
 
 /**
- * Validates a list of `AuthChange`s, and converts it for the protocol. @throws RequestError
- * `invalid`.
+ * Validates a list of `AuthChange`s, and converts it for the protocol.
+ * @throws RequestError `invalid`.
  */
 function accessChangesArgument(changes: unknown): AccessChange[] {
   if (!Array.isArray(changes) || changes.length === 0) {

@@ -30,8 +30,8 @@ export function clusterIdArgument(id: unknown): string {
 }
 
 /**
- * Validates a membership change and keeps only the fields of its kind. @throws RequestError
- * `invalid`.
+ * Validates a membership change, and returns it with only the fields that its `kind` uses.
+ * @throws RequestError `invalid`.
  */
 export function changeArgument(change: unknown, options: unknown): MembersChange {
   const fields = requireObject("change", change);

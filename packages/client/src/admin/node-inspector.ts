@@ -84,7 +84,8 @@ export class NodeInspector {
 
   /**
    * Makes the node's election timer expire now. Fails with `faultsNotAllowed` unless the node runs
-   * with `--allow-faults`, and with `invalid` if it leads or may not campaign.
+   * with `--allow-faults`. Fails with `invalid` if the node is the leader or is not allowed to
+   * campaign.
    */
   expireTimer(): Promise<void> {
     return rejectOnThrow(() =>

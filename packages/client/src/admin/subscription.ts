@@ -15,7 +15,10 @@ import { bindToCurrentAsyncContext } from "../runtime/async-context.ts";
 
 /** Callbacks for a node's stream. None is called synchronously from `subscribe`. */
 export interface SubscriptionHandlers {
-  /** The node's full status. Sent first, and again after a gap. */
+  /**
+   * The node's full status. It is the stream's first message, and is sent again after events were
+   * dropped (see `onGap`).
+   */
   onState(status: NodeStatus): void;
   /** The fields that changed since the last state or delta. */
   onDelta(changed: Partial<NodeStatus>): void;
@@ -39,7 +42,10 @@ export interface SubscriptionHandlers {
 export type ResumePoint = NonNullable<SubscribeRequest["resume"]>;
 
 export interface SubscribeOptions {
-  /** Default: null, which starts with the latest `eventBacklogMax` events. */
+  /**
+   * Where to continue: the `resume` property of an earlier subscription. Default: null, which
+   * starts with the latest `eventBacklogMax` events.
+   */
   readonly resume?: ResumePoint | null;
   /** How many past events to start with if `resume` does not apply. Default: 0. */
   readonly eventBacklogMax?: number;
@@ -108,7 +114,10 @@ function parseResumePoint(resume: unknown): ResumePoint | null {
 /** A stream of one node's state and events. */
 export interface Subscription {
   readonly endpoint: string;
-  /** Null before the first event. */
+  /**
+   * The position of the last event received, from which a new subscription can continue. Null
+   * before the first event.
+   */
   readonly resume: ResumePoint | null;
   /** Ends the stream. No handler is called afterwards. Idempotent. */
   cancel(): void;

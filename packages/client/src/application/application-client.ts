@@ -16,7 +16,10 @@ export type CallsByName<
   [Call in NonNullable<Definition["types"]>[Kind] as Call["name"]]: Call;
 };
 
-/** A call's argument, which may be left out if its schema allows that, and its options. */
+/**
+ * The parameters that follow a call's name: the input, and then the options. The input is optional
+ * if its schema accepts undefined.
+ */
 export type CallArguments<Call, Options> =
   Call extends CallSignature<string, infer Input>
     ? undefined extends Input

@@ -9,7 +9,7 @@ export interface TypedApplication {
    * same version are compared.
    */
   readonly hashVersion: number;
-  /** Runs a command. One that fails changes nothing, and its reply says why. */
+  /** Runs a command. A command that fails changes nothing, and its reply says why. */
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array;
   /** Runs a query. Null if it has no answer yet. */
   query(query: Uint8Array): Uint8Array | null;
@@ -52,8 +52,9 @@ export interface ApplicationTypes<Commands = CallSignature, Queries = CallSignat
 export type QueryAnswer<Result> = Result extends undefined ? null : Result;
 
 /**
- * A state with its commands and queries. `command` and `query` each return a new definition.
- * Calling the definition as a function creates an instance.
+ * The definition of an application: its state, commands and queries. The methods `command` and
+ * `query` each return a new definition. Calling the definition as a function creates an instance of
+ * the application.
  */
 export interface ApplicationDefinition<
   State,

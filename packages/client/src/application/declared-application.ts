@@ -203,7 +203,7 @@ function errorReply(status: "invalid" | "failed", summary: string, error: unknow
           `${summary}: ${errorMessage(error).slice(0, ERROR_MESSAGE_MAX_LENGTH)}`,
         );
   } catch {
-    // Anything can be thrown, including a value that has no text.
+    // Anything can be thrown, including a value that cannot be converted to a string.
     return encodeTypedReply(status, summary);
   }
 }

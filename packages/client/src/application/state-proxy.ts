@@ -20,7 +20,10 @@ export interface StateAccess {
 
 type Methods = Record<string | symbol, unknown>;
 
-/** A proxy for a plain object, an array, a Map or a Set, which never exposes the objects inside it. */
+/**
+ * Creates a proxy for a plain object, an array, a Map or a Set. Reading a nested object through the
+ * proxy returns a view of it, never the real object.
+ */
 export function createProxy(target: object, access: StateAccess): object {
   const isCollection = target instanceof Map || target instanceof Set;
   let methods: Methods | undefined;
@@ -67,8 +70,8 @@ export function createProxy(target: object, access: StateAccess): object {
 }
 
 /**
- * Copies a frozen object for use as the proxy's target. JavaScript forces the proxy of a frozen
- * object to return the real property values, so it could not return views.
+ * Returns an unfrozen copy of a frozen object, for use as the proxy's target. If the target were
+ * frozen, JavaScript would force the proxy to return the real property values instead of views.
  */
 function copyIfFrozen(target: object): object {
   if (!Object.isFrozen(target)) return target;
@@ -88,7 +91,10 @@ function setInArray(array: unknown[], key: string, value: unknown, access: State
   else access.splice(array, Number(indexOrLength), 1, [value]);
 }
 
-/** Replaces array methods whose built-in versions would move every item through the proxy. */
+/**
+ * The proxy's own array methods. The built-in versions would be slow, because they read or write
+ * each item through the proxy.
+ */
 function arrayMethods(array: unknown[], access: StateAccess): Methods {
   const insert = (start: number, items: unknown[]): number => {
     access.splice(array, start, 0, items);

@@ -25,9 +25,9 @@ export class StateTransaction implements StateAccess {
   readonly #writtenRanges = new Map<unknown[], [start: number, end: number]>();
   readonly #undo = new UndoLog();
   /**
-   * Undo logs for changes to handler objects. They are rolled back even after a commit, when the
-   * state has its own copies. A handler object may be a module-level constant, such as a default
-   * value, and the next call must find it unchanged.
+   * Undo logs for changes to handler objects. A handler object may be a module-level constant, such
+   * as a default value, and the next call must find it unchanged. So these changes are undone even
+   * after a commit. The state is unaffected, because it has its own copies by then.
    */
   readonly #handlerObjectUndos: UndoLog[] = [];
   #mode: "command" | "query" | "closed";
@@ -150,10 +150,10 @@ export class StateTransaction implements StateAccess {
   }
 
   /**
-   * The operations behind the proxy of a handler object. A view that is assigned into such an
-   * object is stored as it is, without unwrapping. The handler may still have a direct reference to
-   * the object. If the object held an unwrapped part of the state, the handler could change that
-   * part without going through a proxy.
+   * The operations behind the proxy of a handler object. In `state.owner.team = state.teams[0]`,
+   * where `owner` is a handler object, the team's view is stored, not its original. The handler may
+   * still have a direct reference to `owner`. Through that reference, it could change an original
+   * without going through a proxy.
    */
   #handlerObjectAccess(undo: UndoLog): StateAccess {
     return {

@@ -13,10 +13,10 @@ interface Entries {
 const SPREAD_MAX_ITEMS = 1000;
 
 /**
- * The insertion order of each container's keys, as a number for each key. Undoing a deletion adds
- * the key back at the end, so a rollback sorts the keys by these numbers to restore their order. A
- * deletion therefore need not search for the key's position. A container's keys are numbered only
- * from its first deletion on.
+ * For each container, maps each key to its rank: a number that increases in insertion order.
+ * Undoing a deletion puts the key back at the end of the container, so a rollback then sorts the
+ * keys by rank. This is cheaper than finding the key's position at every deletion. A container gets
+ * its ranks when a key is first deleted from it.
  */
 const insertionRanks = new WeakMap<object, Map<unknown, number>>();
 let nextRank = 0;

@@ -55,7 +55,10 @@ export function valueArgument(
   throw new RequestError("tooLarge", "notApplied", { message });
 }
 
-/** Returns a copy of the bytes, or only their count if it exceeds `maxBytes`. */
+/**
+ * Returns a copy of the bytes. If there are more than `maxBytes`, it copies nothing and returns
+ * their count instead.
+ */
 function copyOrMeasureBytes(name: string, source: unknown, maxBytes: number): Uint8Array | number {
   if (typeof source === "string") return encodeOrMeasureUtf8(name, source, maxBytes);
   const view = toByteView(name, source);
@@ -95,8 +98,8 @@ function isDetached(buffer: ArrayBufferLike): boolean {
 }
 
 /**
- * Whether the view's buffer was transferred, or shrank below the end of the view. Such a view
- * reports a length of 0; unlike an empty view, its methods throw.
+ * Whether the view's buffer was transferred, or shrank below the end of the view. The length does
+ * not show this, because such a view looks empty. The difference is that its methods throw.
  */
 function isOutOfBounds(view: ArrayBufferView): boolean {
   try {

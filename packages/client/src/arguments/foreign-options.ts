@@ -1,8 +1,10 @@
 /*
  * Rules that reject option names from etcd3, etcdctl, Consul and ioredis, and tell the caller what
- * to use instead. A name belongs here only if silently ignoring it would change what the call does.
- * A program may pass an object that mixes our options with unrelated properties of its own. Generic
- * names such as `id`, `name`, `version` or `retries` are therefore not rejected on every call.
+ * to use instead. List a name here only if ignoring it would make the call behave differently from
+ * what the caller expects.
+ * A program may pass an object that mixes our options with unrelated properties. So a generic name
+ * such as `id`, `name`, `version` or `retries` is rejected only by calls where it is probably meant
+ * as an option.
  */
 import { ANY_VALUE, type OptionRule, aliasRule, unsupported } from "./option-rules.ts";
 
@@ -24,8 +26,8 @@ function aliasRules(
 }
 
 /**
- * For each of our options, the rule that rejects other clients' names for it. The rule applies to
- * every call that has the option.
+ * Rules that reject what other clients call our options. Each row has our option's name, followed
+ * by the space-separated names to reject. A rule applies to every call that accepts our option.
  */
 export const ALIAS_RULES: ReadonlyMap<string, OptionRule> = aliasRules(
   ["timeoutMs", "deadline deadlineMs timeoutMillis timeoutSeconds timeoutSecs commandTimeout"],
@@ -217,7 +219,10 @@ export const DELETE_RANGE_RULES: readonly OptionRule[] = [
   ),
 ];
 
-/** Rejects other spellings of `leaseId`, such as `lease_id`. */
+/**
+ * Rejects other spellings of `leaseId`, such as `lease_id`. An alias rule always covers such
+ * spellings, so no real alias is listed here.
+ */
 export const GRANT_LEASE_RULES: readonly OptionRule[] = [aliasRule("leaseId", "leaseId")];
 
 export const LOCK_OPTION_RULES: readonly OptionRule[] = [
@@ -236,8 +241,9 @@ export const RANGE_BOUND_RULES: readonly OptionRule[] = [
 ];
 
 /**
- * Rejects other clients' names for a transaction's `compare`, `success` and `failure`. Such a name
- * is rejected even if its list is empty, because the caller evidently expects it to work.
+ * Rejects other clients' names for a transaction's `compare`, `success` and `failure`. Even an
+ * empty list, as in `else: []`, is rejected, because it shows that the caller expects the name to
+ * work.
  */
 export const TXN_FIELD_RULES: readonly OptionRule[] = [
   aliasRule("compare", "if when compares comparisons condition conditions cmp and"),

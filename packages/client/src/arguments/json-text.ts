@@ -5,7 +5,7 @@ import { invalidArgument } from "./invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 
 /**
- * Checks one value during `JSON.stringify`: the property `name` of `holder`, after any `toJSON`.
+ * Checks one value during `JSON.stringify`. The value is `parent[name]`, after any `toJSON`.
  * Returns null if it is valid, or else a description of what was expected, for the error message.
  */
 type ValueCheck = (value: unknown, parent: object, name: string) => string | null;

@@ -5,8 +5,8 @@ import { RequestError } from "../runtime/request-error.ts";
 export type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Conditions that narrow an {@link OptionRule}, so that it rejects an unknown option only where
- * silently ignoring that option would do harm.
+ * Restricts when an {@link OptionRule} applies. An unknown option is rejected only if silently
+ * ignoring it would do harm.
  */
 interface RuleConditions {
   /** Which values trigger the rule. Default: all truthy ones. */
@@ -16,8 +16,8 @@ interface RuleConditions {
 }
 
 /**
- * A rule that rejects option names which a call would silently ignore, although the caller clearly
- * expects an effect.
+ * A rule that rejects certain unknown option names. Without the rule, a call would silently ignore
+ * such an option, although the caller clearly expects it to have an effect.
  */
 export interface OptionRule extends RuleConditions {
   /** Normalized with {@link normalizeName}. */
@@ -34,7 +34,7 @@ function parseNames(names: string): ReadonlySet<string> {
   return new Set(names.split(" ").map(normalizeName));
 }
 
-/** The error for `name`, which should have been `option`. */
+/** The error for a caller who wrote `name` but meant `option`. */
 export function misspelledError(argument: string, name: string, option: string): RequestError {
   const unit = option.endsWith("Ms") ? " (in milliseconds)" : "";
   return invalidArgument(argument, name, `"${option}"${unit}`);
@@ -76,12 +76,15 @@ export function unsupported(
 /** Makes a rule apply to every value, including `false` and 0. */
 export const ANY_VALUE: RuleConditions = { when: () => true };
 
-/** The properties of `fields` that are set, but not `knownNames`. */
+/** The names of the properties that are set in `fields`, but are not listed in `knownNames`. */
 export function unknownNames(fields: Fields, knownNames: readonly string[]): string[] {
   return Object.keys(fields).filter((name) => !knownNames.includes(name) && isSet(fields[name]));
 }
 
-/** @throws RequestError `invalid` if one of `rules` applies to a property that is not `knownNames`. */
+/**
+ * @throws RequestError `invalid` if one of `rules` applies to a property that is not listed in
+ * `knownNames`.
+ */
 export function enforceOptionRules(
   argument: string,
   fields: Fields,

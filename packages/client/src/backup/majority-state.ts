@@ -10,8 +10,9 @@ export type StateAgreement = "sound" | "disputed" | "outvoted";
 
 /**
  * Decides whether a node's state has diverged, given the statuses of all nodes that replied. A
- * follower raises a divergence alarm when its state differs from the leader's. That alarm alone
- * proves nothing: if the leader is the one that diverged, the correct nodes raise it.
+ * follower raises a divergence alarm (`differsFrom` in its status) when its state differs from the
+ * leader's. An alarm does not show which of the two is wrong: if the leader has diverged, the
+ * healthy followers raise it.
  */
 export function compareStateWithMajority(
   node: NodeStatus,
@@ -24,8 +25,9 @@ export function compareStateWithMajority(
   const hasMajority = (one: NodeStatus): boolean =>
     peers.filter((other) => !differ(one, other)).length > node.members.length / 2;
   if (hasMajority(node)) {
-    // A node with an alarm is sound only if a majority has the same hashes. Equal alarms are not
-    // enough: two followers that both differ from the leader may also differ from each other.
+    // A node with an alarm counts as correct only if a majority has the same hashes. It is not
+    // enough that a majority has the same alarm: two followers that both differ from the leader may
+    // also differ from each other.
     const peersWithSameHashes = peers.filter(
       (other) => isComparable(node, other) && !differ(node, other),
     );
@@ -39,9 +41,9 @@ export function compareStateWithMajority(
 }
 
 /**
- * Whether two nodes' states differ. Prefers their hashes to their divergence alarms: an idle
- * cluster runs no divergence checks, so its alarms may be out of date, but its hashes are
- * comparable.
+ * Whether two nodes' states differ. Compares their hashes if possible, and otherwise their
+ * divergence alarms. Hashes come first because an idle cluster runs no divergence checks, so the
+ * alarms may be out of date.
  */
 function differ(a: NodeStatus, b: NodeStatus): boolean {
   if (isComparable(a, b)) {

@@ -34,13 +34,16 @@ const READS_IN_FLIGHT = 4;
  */
 const CLOSE_TIMEOUT_MS = 1000;
 
-/** A file's path, or a function that takes each chunk. A promise that it returns is awaited. */
+/**
+ * Where to save a backup: a file's path, or a callback that receives each chunk. The callback may
+ * be async.
+ */
 export type BackupTarget = string | ((chunk: Uint8Array) => unknown);
 
 export interface BackupProgress {
   /** `verifying`: the written file is being read back, before it is renamed to its final name. */
   readonly stage: "receiving" | "verifying";
-  /** The node that sends the backup. If it fails, another one starts again from 0. */
+  /** The node that sends the backup. If that node fails, the backup restarts on another node. */
   readonly endpoint: string;
   readonly bytes: number;
   /** An estimate while receiving, and never less than `bytes`. */
@@ -71,8 +74,8 @@ const OPTION_NAMES = [...CANCELLATION_OPTION_NAMES, "consistency", "endpoint", "
 /** A backup starts again at most this many times, in case every attempt fails in the same way. */
 const RESTARTS_MAX = 2;
 /**
- * How long the first round of the search for a source node waits for the nodes' statuses. Round n
- * waits n times as long. One unresponsive node delays the backup by the whole wait.
+ * The search for a node to back up runs in rounds, each of which polls all nodes' statuses. Round n
+ * waits up to n times this long. One unresponsive node delays the backup by the whole wait.
  */
 const STATUS_TIMEOUT_MS = 1000;
 const STATUS_TIMEOUT_MIN_MS = 250;
@@ -381,7 +384,10 @@ class BackupTransfer {
     }
   }
 
-  /** On a slow link a chunk may take any time, so only silence counts against the timeout. */
+  /**
+   * Awaits a chunk, and times out only if no data arrives for `timeoutMs`. The total time is not
+   * limited, because a chunk can take very long on a slow link.
+   */
   async #withIdleTimeout(reading: Promise<ReadBackupReply>): Promise<ReadBackupReply> {
     const { nodes, platform } = this.#calls.context;
     const { timeoutMs } = this.#limits;

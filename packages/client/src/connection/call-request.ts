@@ -13,7 +13,7 @@ export interface CallRequest<Result> {
   /** The operation's name in error messages, such as `put`. */
   readonly verb: string;
   build(requestId: RequestId): ClientRequest;
-  /** Extracts the result. Null: the reply does not match this request. */
+  /** Extracts the result. Returns null if the reply does not match this request. */
   read(reply: ClientReply): Result | null;
   /**
    * Determines whether the request may be resent.
@@ -26,7 +26,10 @@ export interface CallRequest<Result> {
   readonly need: NodeRequirement;
   /** Sends the request only to this endpoint, without failover. */
   readonly pinnedTo: string | null;
-  /** The per-attempt timeout is a fraction of this. Default: the call's timeout. */
+  /**
+   * The duration from which each attempt's timeout is computed, as a fraction. Default: the call's
+   * timeout.
+   */
   readonly attemptBaseMs?: number;
   /**
    * How long a node may deliberately delay its reply to the next attempt, as in a long poll. The
@@ -46,7 +49,7 @@ export interface RequestSpec<T extends ClientRequest["type"], Result> {
   readonly verb: string;
   /** The request's fields. Called for each attempt. */
   fields(): Omit<MessageOf<T>, "type" | "requestId">;
-  /** Extracts the result. Null: the reply does not match this request. */
+  /** Extracts the result. Returns null if the reply does not match this request. */
   read(reply: ReplyTo<T>): Result | null;
 }
 

@@ -27,8 +27,9 @@ const READ_ATTEMPT_FRACTION = 0.25;
 const READ_ATTEMPT_MIN_MS = 250;
 
 /**
- * Fraction of the timeout that one node gets for a write that a session deduplicates. It is larger
- * than for reads, because trying another node helps only if the leader is stuck.
+ * Fraction of a write's timeout that one node gets before the write is resent. Applies only to
+ * writes that a session deduplicates. The fraction is larger than for reads, because trying another
+ * node helps only if the leader is stuck.
  */
 const WRITE_ATTEMPT_FRACTION = 0.4;
 const WRITE_ATTEMPT_MIN_MS = 1000;
@@ -94,8 +95,10 @@ class CurrentAttempt implements LinkRequestHandlers {
 export interface CallSpec<Result> {
   readonly request: CallRequest<Result>;
   /**
-   * Decides whether the request is safe to resend. A `read` is, and a `write` is not. `once` is a
-   * write that a session deduplicates, which makes it safe.
+   * Whether the request is safe to resend.
+   * - `read`: safe.
+   * - `write`: not safe, because it could be applied twice.
+   * - `once`: a write that is safe, because a session deduplicates it.
    */
   readonly effect: CallRequest<Result>["effect"];
   readonly limits: RequestLimits;
@@ -190,8 +193,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const attempt = this.#attempt;
     if (attempt !== null && attempt.silenceCheckAtMs <= nowMs) {
       attempt.silenceCheckAtMs = Infinity;
-      // After a blocked event loop, timers run before I/O. Read the sockets before calling the node
-      // silent.
+      // After the event loop was blocked, timers run before I/O. Let the sockets be read before
+      // deciding that the node is silent.
       const { stack } = this.#context.platform;
       const check = (): void => {
         if (this.#attempt === attempt) this.#checkSilence(attempt, stack.nowMs());
@@ -243,9 +246,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
-    // Check the signal before sending. The caller may have passed a lock's signal, which checks the
-    // lock's deadline whenever `aborted` is read. So this read can itself abort the signal and end
-    // the call.
+    // Check the signal before sending. If it is a lock's signal, its `aborted` getter checks
+    // whether the lock has expired. So merely accessing `aborted` can abort the signal, which ends
+    // this call.
     if (this.#limits.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
@@ -320,8 +323,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   /**
-   * `conditionFailed` is definite even after retries: the session returns the first execution's
-   * result.
+   * Whether the request took effect, given this error reply. `conditionFailed` means "not applied"
+   * even after retries: if an earlier attempt had been applied, the session would have returned
+   * that attempt's result.
    */
   #outcomeOf({ code, outcome }: ErrorReply): Outcome {
     if (this.#effect === "read" || code === "conditionFailed") return "notApplied";
@@ -398,9 +402,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   /**
-   * How long the node may stay silent before the request is resent. A resent copy of a large write
-   * would be replicated behind the original, and delay both. So a large write is resent only if the
-   * leader changes, the connection breaks or {@link ATTEMPT_MAX_MS} passes.
+   * How long the node may stay silent before the request is resent. If a large write were resent,
+   * the leader would have to replicate both copies, which would only add delay. So a large write is
+   * resent only if the leader changes, the connection breaks or {@link ATTEMPT_MAX_MS} passes.
    */
   #silenceLimitMs({ endpoint }: CurrentAttempt): number {
     const isLarge = this.#effect === "once" && this.#context.nodes.link(endpoint).hasLargeWrites;
@@ -408,8 +412,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   /**
-   * Replies to other requests of the same type count as progress: the node is busy, not stuck, and
-   * failing over would only restart the wait.
+   * How long the node has been silent. A reply to any other request of the same type resets this
+   * time: the node is then busy, not stuck, and failing over would only restart the wait.
    */
   #silenceMs({ endpoint, waitStartMs, request }: CurrentAttempt): number {
     const waitedMs = this.#context.platform.stack.nowMs() - waitStartMs;
@@ -420,7 +424,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   /**
-   * Probes with a status request. A node that replies is just slow, and resending the read would
+   * Sends a status request to a node that has not answered a read. The read is resent only if this
+   * probe gets no answer either. A node that answers the probe is just slow, and resending would
    * add load.
    */
   #probeLiveness(attempt: CurrentAttempt): () => void {

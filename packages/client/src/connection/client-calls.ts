@@ -18,9 +18,9 @@ import { rejectionForCaller } from "../runtime/caller-stack.ts";
 const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
 /**
- * Before a write, the client checks whether its leases expired while the event loop was blocked. It
- * checks at most this often. The interval is much shorter than any lease's TTL, so the check is
- * never skipped after a stall that could have expired a lease.
+ * The minimum time between two checks for expired leases. The client checks before a write, because
+ * a lease may have expired while the event loop was blocked. This interval is much shorter than any
+ * TTL, so a stall long enough to expire a lease always leads to a new check.
  */
 const LEASE_EXPIRY_CHECK_INTERVAL_MS = 250;
 
@@ -43,13 +43,13 @@ export interface ClientResource {
   /** Present if the object needs an open client in order to stop. Called before `end`. */
   stopBeforeClose?(): Promise<void>;
   /**
-   * Present if the object can expire. Ends it if its deadline has passed, without waiting for its
-   * timer.
+   * Ends the object at once if its deadline has passed, without waiting for a timer. Present only
+   * if the object can expire.
    */
   checkDeadline?(nowMs: number): void;
   /**
-   * Called when the cluster turns out to have been rebuilt, restored or recovered, so that it has a
-   * different history. Present only if that invalidates the object.
+   * Called when the cluster turns out to have been rebuilt, restored or recovered. Present only if
+   * the object depends on the cluster's old history.
    */
   historyChanged?(error: RequestError): void;
 }
@@ -138,8 +138,8 @@ export class CallRunner {
   }
 
   /**
-   * Runs a write. `build` creates its request. It is passed a function that returns the write's
-   * session id and serial number, or null if no session is used.
+   * Runs a write. `build` creates the request. Its `session` argument returns the write's session
+   * id and serial number, or null if no session is used.
    */
   write<Result>(
     sizeBytes: number,
@@ -246,7 +246,8 @@ export class CallRunner {
     return new Sessions({
       stack: this.context.platform.stack,
       open: () =>
-        // No timeout: each write that waits for the session applies its own.
+        // Opening a session has no timeout, because each write that waits for it has its own
+        // timeout.
         this.#startUnthrottled(
           { timeoutMs: Infinity, signal: null },
           {
@@ -397,9 +398,9 @@ function sessionOf({ sessionId, ttlMs, coversCommands }: SessionReply): OpenedSe
 }
 
 /**
- * Wraps a command for the user's state machine that is sent without a session, because the cluster
- * is too old to deduplicate such commands. If the reply says that the cluster now can
- * (`coversCommands`), later commands use sessions.
+ * Wraps a custom state machine command that is sent without a session. That happens when the
+ * cluster's version is too old to deduplicate such commands. Once a reply sets `coversCommands`,
+ * the cluster supports deduplication, and later commands use sessions.
  */
 function withoutDeduplication<Result>(
   request: CallRequest<Result>,
@@ -430,8 +431,9 @@ interface WriteSpec<Result> {
 
 /**
  * A write with a serial number in a session, so that it takes effect once however often it is sent
- * (Diss. §6.3). If the session expires, the write moves to another one, unless a node may have
- * received it: then it fails as `unknown`, because the cluster can no longer deduplicate it.
+ * (Diss. §6.3). If the session expires, the write is retried in another session. But if a node may
+ * already have received the write, it fails as `unknown`, because the cluster could not recognize
+ * the retry as a duplicate.
  */
 class SessionWrite<Result> implements CallOwner<Result> {
   readonly #sessions: Sessions;
@@ -448,7 +450,10 @@ class SessionWrite<Result> implements CallOwner<Result> {
     this.#beganMs = stack.nowMs();
   }
 
-  /** Sends the write at once if a session has a free slot. */
+  /**
+   * Sends the write at once if a session has room for another in-flight write (a free slot).
+   * Otherwise waits for a slot.
+   */
   begin(limits: RequestLimits): void {
     const slot = this.#sessions.tryTakeSlot();
     if (slot === null) {

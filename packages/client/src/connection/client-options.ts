@@ -31,10 +31,11 @@ export interface QuorateClientOptions extends SecurityOptions {
    */
   readonly clientName?: string;
   /**
-   * Whether writes use a session, which the first write opens. The cluster then deduplicates
-   * writes, so a write can be retried until it times out and still takes effect at most once. With
-   * false, a write whose reply is lost is not retried and has the outcome `unknown`. In return, a
-   * client that rarely writes avoids the cost of opening a session. Default: true.
+   * Whether writes use a session. The client opens the session with its first write. The cluster
+   * then deduplicates writes, so a write can be retried until it times out and still takes effect
+   * at most once. Without a session, a write whose reply is lost is not retried, and has the
+   * outcome `unknown`. A client that rarely writes may accept that to save the cost of opening a
+   * session. Default: true.
    */
   readonly sessions?: boolean;
 }
@@ -88,11 +89,11 @@ export interface ChangeMembersResult {
   readonly steps: readonly string[];
   /**
    * Whether the change has finished. Always false for a dry run. Also false if a member that is
-   * being removed or replaced has not left yet, in which case do not stop that node. There are two
-   * causes:
-   * - Its replacement is still catching up.
-   * - The client stopped waiting, because of a timeout, the signal or `close()`. This wait never
-   * lasts longer than the client's own `timeoutMs`.
+   * being removed or replaced has not left yet; do not stop its node then. That happens in two
+   * cases:
+   * - The member's replacement is still catching up.
+   * - The client stopped waiting for the member to leave, because of a timeout, the abort signal or
+   * `close()`. The client waits at most for the `timeoutMs` that it was created with.
    */
   readonly isComplete: boolean;
 }

@@ -4,8 +4,8 @@ import type { CallContext } from "./call.ts";
 
 /**
  * The minimum pause before retrying after an authentication or permission error. Jitter can double
- * it. All retries of a client share one pause, so a retry that is added midway waits only for the
- * remaining time.
+ * the pause. All retries of a client share one timer, so a retry that is queued while the timer
+ * runs waits only for the remaining time.
  */
 const PAUSE_MIN_MS = 1000;
 /**

@@ -26,9 +26,9 @@ export interface EndpointCheckOptions {
 }
 
 /**
- * Checks that the configured endpoints all lead to one cluster before the client's first request,
- * so that the quickest endpoint does not choose the cluster. Once the check has passed, finding
- * another cluster only causes a warning (decision 0017).
+ * Checks, before the client's first request, that all configured endpoints belong to one cluster.
+ * Otherwise a client with mixed endpoints would use whichever cluster replied first. Once the check
+ * has passed, finding another cluster only causes a warning (decision 0017).
  */
 export class EndpointCheck {
   readonly #options: EndpointCheckOptions;
@@ -41,8 +41,9 @@ export class EndpointCheck {
   #hasWarned = false;
 
   /**
-   * @param onConflictResolved called if the check passes after the endpoints had led to different
-   * clusters. It gets the endpoints of the cluster to use.
+   * @param onConflictResolved Called if the endpoints at first seemed to belong to different
+   * clusters, but the check passes after all. Its argument lists the endpoints of the cluster to
+   * use.
    */
   constructor(
     options: EndpointCheckOptions,
@@ -68,7 +69,10 @@ export class EndpointCheck {
     return this.#configuredLinks.filter((link) => !this.#statuses.has(link));
   }
 
-  /** Records the status of a configured endpoint or of a voter's address. */
+  /**
+   * Records a node's status. `link` goes to a configured endpoint, or to a voter that the client
+   * has discovered.
+   */
   recordStatus(link: NodeLink, status: NodeStatus): void {
     // A cluster's `origin` is a unique id chosen at its creation. Take it from the handshake,
     // because older nodes do not report it in their status.
@@ -108,8 +112,8 @@ export class EndpointCheck {
     );
     const isMixed = candidates.length > 1;
     this.#sawSeveralClusters ||= groups.length > 1;
-    // Keep waiting if the nodes disagree, too. That may be temporary, because the nodes of a new
-    // cluster learn its origin one by one.
+    // Also keep waiting if the nodes seem to belong to different clusters. That may be temporary,
+    // because the nodes of a new cluster learn its origin id at different times.
     const isUndecided =
       isMixed || this.linksWithoutStatus.some(({ isUnreachable }) => !isUnreachable);
     if (this.isPending && isUndecided && !hasWaited && this.#mayKeepWaiting(eligible.length)) {
@@ -174,9 +178,9 @@ export class EndpointCheck {
   #describeSilentNonMembers(): string | null {
     for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
       const addresses = new Set(members.map(({ address }) => address));
-      // Skip a node whose member list cannot be compared with the endpoints. Behind a proxy, the
-      // addresses differ. If `replaces` is not empty, the cluster was recovered, and may have
-      // dropped most of its members.
+      // Skip this node if its member list says nothing about the other endpoints. That is the case
+      // behind a proxy, where endpoints differ from member addresses. It is also the case after a
+      // recovery (`replaces` is not empty), which may have dropped most members.
       if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
       const nonMembers = this.linksWithoutStatus
         .map((link) => link.endpoint)
@@ -199,9 +203,10 @@ function hasLeader({ status }: StatusAt): boolean {
 }
 
 /**
- * Whether `group` looks like hosts of another cluster that were started with the wrong data volume.
- * The signs are that `group` has no leader, and that its nodes are at the member addresses of a
- * cluster with a leader. The configured endpoints are then correct.
+ * Whether the nodes in `group` only appear to be a separate cluster because their hosts were
+ * started with the wrong data volumes. The signs are that `group` has no leader, and that another
+ * cluster, which has a leader, lists their addresses as its members. The configured endpoints are
+ * then correct.
  */
 function seemsStartedOnWrongVolumes(
   group: readonly StatusAt[],
@@ -209,8 +214,8 @@ function seemsStartedOnWrongVolumes(
   endpoints: readonly string[],
 ): boolean {
   if (group.some(hasLeader)) return false;
-  // If a configured endpoint is a member only of this group's cluster, the user probably means that
-  // cluster, and most of it is down.
+  // The cluster with a leader must also list all of these endpoints as members. If only `group`
+  // lists one of them, the user probably does mean the cluster of `group`, most of which is down.
   const groupEndpoints = endpoints.filter((endpoint) =>
     group.some(({ status }) => hasMemberAt(status, endpoint)),
   );
@@ -228,10 +233,10 @@ function hasMemberAt({ members }: NodeStatus, endpoint: string): boolean {
 }
 
 /**
- * Whether `node` is at the address of a member of the given cluster. Having reached `node` at that
- * address proves it. An advertised address alone does not, because `node` may be on another network
- * with the same addresses. In that case, the cluster must also report a refused handshake with that
- * member.
+ * Whether `node` is at the address of a member of the given cluster. True if the client reached
+ * `node` at a member's address. If `node` merely advertises a member's address, it could be on
+ * another network that uses the same addresses. So the cluster must then also report a refused
+ * handshake with that member.
  */
 function usesMemberAddress(node: StatusAt, { members, peers }: NodeStatus): boolean {
   return members.some(

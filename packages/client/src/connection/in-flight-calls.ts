@@ -25,8 +25,8 @@ const TIMER_DELAY_MIN_MS = 1;
 
 /**
  * The in-flight calls of one client. They share one timer, because a timer for each call would cost
- * more than sending the request. The shared timer does not keep the process alive. It need not,
- * because each call waits on a socket or another timer that does.
+ * more than sending the request. The shared timer is unref'd: while a call is pending, its socket
+ * or another timer already keeps the process alive.
  */
 export class InFlightCalls {
   readonly #stack: NetworkStack;
@@ -39,7 +39,7 @@ export class InFlightCalls {
     this.#stack = stack;
   }
 
-  /** Returns the key for {@link delete}. */
+  /** Registers a call, and returns the id to pass to {@link delete}. */
   add(call: TimedCall): number {
     this.#lastCallId += 1;
     this.#calls.set(this.#lastCallId, call);

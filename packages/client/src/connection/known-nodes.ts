@@ -24,16 +24,16 @@ export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOpt
  * A client's view of the cluster: the configured and discovered endpoints, their links, the voters
  * and the leader.
  * The client is bound to one lineage: the history of one cluster since it was created, restored or
- * recovered. A link has a `mismatch` if its node is not accepted as part of that lineage, for
- * example because it has other data ("foreign") or has yet to show that it is a member
- * ("unproven").
+ * recovered. If a node is not accepted as part of that lineage, its link's `mismatch` says why. For
+ * example, a "foreign" node has another cluster's data, and an "unproven" node has not yet shown
+ * that it is a member.
  */
 export class KnownNodes {
   /** Checks, before the first request, that all configured endpoints lead to the same cluster. */
   readonly sameClusterCheck: EndpointCheck;
   /**
-   * Whether the node of the latest handshake runs in slow mode (the setting `slow`). Undefined
-   * before the first handshake.
+   * Whether the most recently connected node runs in slow mode (`quorate up --slow`), which needs
+   * longer timeouts. Undefined before the first handshake.
    */
   isSlow: boolean | undefined = undefined;
   readonly #options: KnownNodesOptions;
@@ -42,7 +42,7 @@ export class KnownNodes {
   /** Node ids by endpoint, only for nodes of the client's lineage. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
   readonly #lineageGuard: LineageGuard;
-  /** Connections whose node has been asked to prove its membership. */
+  /** The handshakes of the connections on which `#probeIfUnproven` has requested a status. */
   readonly #statusRequested: WeakSet<Hello> = new WeakSet();
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
@@ -55,8 +55,8 @@ export class KnownNodes {
   /** The highest term known to have a leader. A leader of an earlier term is stale. */
   #leaderTerm: Term = 0;
   /**
-   * The epoch in which `#leaderTerm` was seen. Every new leader commits a numbered epoch, so that a
-   * rollback of the cluster's data can be detected.
+   * The number of the epoch in which `#leaderTerm` was seen. An epoch is a marker that every new
+   * leader commits, so that clients can detect a rollback of the cluster's data.
    */
   #leaderEpoch = 0;
   #roundRobinIndex = 0;
@@ -168,7 +168,7 @@ export class KnownNodes {
   }
 
   /**
-   * Passes a status to the check for mixed clusters, if it came from a voter or a configured
+   * Passes a status to `sameClusterCheck`, if the status came from a voter or a configured
    * endpoint. Other addresses are left out, because the user may deliberately request the status of
    * another cluster's node.
    */
@@ -307,8 +307,9 @@ export class KnownNodes {
       if (this.isSlow) this.#options.platform.onSlow?.();
     }
     this.#probeIfUnproven(link);
-    // This node belongs to another cluster, and the warning about that needs its status. The search
-    // for a leader usually requests the status, but may already have ended.
+    // This node belongs to another cluster, and `sameClusterCheck` needs the node's status to warn
+    // the user. Request the status here, because the search for a leader, which usually requests
+    // it, may already have ended.
     if (link.mismatch?.kind === "foreign" && this.sameClusterCheck.hasPassed) {
       this.#requestStatus(link, (status) => this.#recordForEndpointCheck(link, status));
     }
@@ -318,10 +319,11 @@ export class KnownNodes {
   }
 
   /**
-   * Requests the status of an "unproven" voter as soon as it connects, so that it can be accepted
-   * early. This is needed only if the cluster reports no `origin`, the unique id of its lineage.
-   * Without that id, the client detects a rebuilt cluster only when a node that it accepted earlier
-   * comes back with a different data directory.
+   * Requests the status of an "unproven" voter as soon as it connects, so that the voter can be
+   * accepted early.
+   * This matters only if the cluster reports no `origin`, the unique id of its lineage. The client
+   * then has just one way to detect a rebuilt cluster: an accepted node comes back with a different
+   * data directory. So nodes must have been accepted before the rebuild.
    */
   #probeIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;

@@ -17,8 +17,8 @@ export interface LineageGuardOptions {
   /** Null: adopt the first cluster that replies. */
   readonly clusterId: ClusterId | null;
   /**
-   * Called when the client has switched to a new lineage: a rebuilt, restored or recovered cluster
-   * that has replaced its own.
+   * Called when the client's cluster was rebuilt, restored or recovered, and the client has
+   * switched to the new cluster. Each such event starts a new history, called a lineage.
    */
   onHistoryChanged(why: string): void;
 }
@@ -58,8 +58,8 @@ export class LineageGuard {
    */
   readonly #configuredEndpoints: ReadonlySet<string>;
   /**
-   * Endpoints that the caller has read from explicitly. They may also determine the client's
-   * cluster.
+   * Endpoints that the program has named explicitly in a read. Like the configured endpoints, they
+   * may decide the client's lineage.
    */
   readonly #trustedEndpoints = new Set<string>();
   /** Boot ids of the nodes that were already redialed to get a fresh hello. */
@@ -77,7 +77,7 @@ export class LineageGuard {
     return this.#lineage;
   }
 
-  /** Lets `endpoint` decide the client's cluster. Returns false if it was already trusted. */
+  /** Lets `endpoint` decide the client's lineage. Returns false if it was already trusted. */
   trust(endpoint: string): boolean {
     if (this.#trustedEndpoints.has(endpoint)) return false;
     this.#trustedEndpoints.add(endpoint);
@@ -299,8 +299,8 @@ export class LineageGuard {
       return isMember && nextLineage.findMismatch(hello)?.kind !== "foreign";
     });
     // `superseded` means that the node's data directory was restored or replaced. If that had
-    // happened to this node alone, the other members would reject it. But it has a leader, so the
-    // whole cluster shares its lineage, and this one node is enough to switch.
+    // happened to this node alone, the other members would reject it. But the node reports a
+    // leader, so its whole cluster must be on the new lineage. No other node needs to confirm that.
     if (linkMismatch.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
       this.#switchLineage(nextLineage, linkMismatch.refusal.message);
     } else {

@@ -37,8 +37,9 @@ export class MemberSync {
   #schedulePoll(): void {
     this.#timer = this.#stack.after(REFRESH_INTERVAL_MS, () => {
       this.#schedulePoll();
-      // Dial other nodes only if necessary, so that a client given one nearby node keeps reading
-      // from it.
+      // Ask the leader or an already connected node first, and all nodes only as a fallback. Stale
+      // reads can use any open connection, so a new connection could draw them away from the nearby
+      // node that the user configured.
       const endpoint = this.#nodes.leader ?? this.#nodes.nextConnectedEndpoint();
       if (endpoint === null) this.#pollAll();
       else this.#poll(endpoint, () => this.#pollAll());

@@ -129,9 +129,9 @@ export class NodeLink {
   /** The dial that made the current connection. */
   #lastDial: Dialing | null = null;
   /**
-   * Request types whose `unauthenticated` error made the link reconnect with renewed credentials. A
-   * type is removed once such a request succeeds, so this shows whether a renewal has failed to
-   * help.
+   * The request types that got an `unauthenticated` error, which can trigger a reconnect with
+   * renewed credentials. A type is removed when a request of that type succeeds. So if a type that
+   * is still in this set gets the error again, renewing has not helped.
    */
   readonly #typesThatCausedRenewal: Set<ClientRequest["type"]> = new Set();
   /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
@@ -157,7 +157,10 @@ export class NodeLink {
     return this.#wasEverConnected;
   }
 
-  /** Asks the connected node to forward requests to the leader. False: it cannot. */
+  /**
+   * Asks the connected node to forward requests to the leader. Returns false if it does not support
+   * that.
+   */
   enableForwarding(): boolean {
     if (this.#nodeHello?.capabilities.includes(FORWARDING_CAPABILITY) !== true) return false;
     if (!this.#isForwarding) {
@@ -228,7 +231,8 @@ export class NodeLink {
   }
 
   /**
-   * Whether the writes in flight are large enough in total to replicate slowly over a slow link.
+   * Whether the writes in flight total at least `LARGE_VALUE_BYTES`. Replicating them can then take
+   * a long time on a slow network.
    */
   get hasLargeWrites(): boolean {
     let bytes = 0;
@@ -393,7 +397,7 @@ export class NodeLink {
     if (request.message.type === "LeaseKeepAlive") connection.flush();
   }
 
-  /** Whether a large write may be sent now. They are sent in order. */
+  /** Whether a large write may be sent now. Large writes never overtake each other. */
   #maySendLargeWrite(connection: Connection, request: LinkRequest): boolean {
     const [oldestHeldBack = request] = this.#heldBackWrites;
     if (!hasCapacity(connection) || oldestHeldBack !== request) return false;

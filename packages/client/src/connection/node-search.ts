@@ -17,14 +17,16 @@ import { deniedError, denialCode } from "../security/denial.ts";
 export type NodeRequirement = "leader" | "led" | "any";
 
 /**
- * Long poll: a node that is not the leader replies as soon as it is elected, or after this long.
+ * The timeout of a long poll. A node that is not the leader delays its status reply until it is
+ * elected, or until this time has passed.
  */
 const LONG_POLL_MS = 50;
 
 /**
  * For this long after a search starts, nodes are polled every `FAST_PAUSE_MS`, because an election
- * can take a few hundred ms. Time spent in a long poll is subtracted from the pause. In practice,
- * the search therefore pauses mainly for nodes that are down or do not support long polls.
+ * can take a few hundred ms. Time spent in a long poll counts towards the pause, so a long poll is
+ * usually followed by the next one at once. The pause matters mainly for nodes that are down or do
+ * not support long polls.
  */
 const FAST_PHASE_MS = 1000;
 const FAST_PAUSE_MS = 10;
@@ -38,13 +40,13 @@ const BURST_PAUSE_MS = 3;
 
 /**
  * How long a search tries to reach the leader directly, before it sends requests through a follower
- * that forwards them. The leader may have just died. Its followers would then keep naming it for an
- * election timeout, and forwarding would be useless.
+ * that forwards them. It waits because the leader may have just died. The followers would still
+ * report the dead node as leader for an election timeout, and forwarding to it would fail.
  */
 const FORWARD_AFTER_MS = 300;
 /**
- * A search may be connected only to a second-best node, such as a forwarding follower. It gives the
- * other nodes this long to connect before it uses that node.
+ * How long a search waits for other nodes to connect before it settles for a less suitable node: a
+ * follower that forwards to the leader, or the node at which the request has just failed.
  */
 const CONNECT_GRACE_MS = 100;
 
@@ -74,12 +76,16 @@ export interface Waiter {
    */
   readonly endpointToAvoid: string | null;
   onFound(endpoint: string): void;
-  /** Called instead of `onFound` if the nodes refuse this client, or it refuses them. */
+  /**
+   * Called instead of `onFound` if the nodes deny this client access, or the client rejects the
+   * nodes (for example, their certificates).
+   */
   onDenied(error: RequestError): void;
 }
 
 type PollOptions = Pick<StatusRequest, "leadWaitMs">;
 
+/** The polling state of one endpoint. */
 interface Probe {
   request: LinkRequest | null;
   pollTimer: StackTimer | null;
@@ -111,7 +117,10 @@ export class NodeSearch {
     this.#platform = platform;
   }
 
-  /** Calls one method of `waiter` once, later. The returned function cancels that. */
+  /**
+   * Waits for a suitable node. Either `waiter.onFound` or `waiter.onDenied` is called once,
+   * asynchronously. Returns a function that cancels the wait.
+   */
   wait(waiter: Waiter): () => void {
     this.#waiters.add(waiter);
     if (this.#waiters.size === 1) this.#start();
@@ -281,8 +290,9 @@ export class NodeSearch {
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
-      // A node without data cannot prove which cluster it belongs to. Report its status instead,
-      // which says why it is waiting.
+      // A node without data is rejected as `otherHistory`, because it cannot prove which cluster it
+      // belongs to. That error would mislead, so report the node's status, which says what it is
+      // waiting for.
       const hasNoData = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
       this.#logFailure(endpoint, hasNoData ? notLeaderError(status) : error);
       return;

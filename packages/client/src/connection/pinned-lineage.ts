@@ -66,8 +66,8 @@ export class PinnedLineage {
    */
   readonly #divergedAtEpoch = new Map<string, number>();
   /**
-   * The revision that each node must reach before it is sent writes: the highest that the client
-   * had seen when it first met that node's current process.
+   * The revision that each node must reach before it is sent writes. It is the value of `revision`
+   * when the client first accepted the node's current process, or 0 once the node has caught up.
    */
   readonly #minRevisionForWrites = new Map<NodeId, number>();
   /**
@@ -214,14 +214,15 @@ export class PinnedLineage {
       return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
     }
     if (known.incarnation !== incarnation) {
-      // The origins can match despite the new data directory: the client may have first seen a
-      // cluster without an origin, and then learned the origin of the cluster that replaced it.
+      // The origins can match even though the data directory is new. For example, the client saw
+      // this node before its cluster had an origin. The cluster was then replaced, and the client
+      // learned the new cluster's origin from another node.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", otherDataMessage(node));
     }
-    // Compare boot numbers only if there are no epochs, because they can falsely suggest a restore.
-    // The client may earlier have met a process that ran on a copy of this node's data directory,
-    // and that the members refused. The real node would then seem to have gone back to an earlier
-    // boot.
+    // A boot number counts the starts of a data directory, so a decrease suggests a restore. That
+    // can be a false alarm: the client may have talked to a stray process, which ran on a copy of
+    // the directory and was refused by the members. So compare boot numbers only if there are no
+    // epochs.
     const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
     if (hasEpochs || !isEarlierBoot(node, known)) return null;
     return mismatch("superseded", `${from} was restored from a copy of its data`);

@@ -16,7 +16,10 @@ export interface OpenedSession {
 }
 
 export interface SessionsOptions {
-  /** Opens a session. The call has no timeout, and ends when its last waiter gives up. */
+  /**
+   * Opens a session. The call has no timeout of its own: it ends when all the writes that wait for
+   * it have given up.
+   */
   readonly open: () => StartedCall<OpenedSession>;
   /** Sends a keep-alive for the session. */
   readonly keepAlive: (sessionId: number) => Promise<OpenedSession>;
@@ -50,8 +53,9 @@ const SERIAL_WINDOW_SIZE = 64;
 const SESSIONS_MAX = 6;
 
 /**
- * The timeout for opening an extra session. If the attempt fails, the waiting writes do not: they
- * keep waiting for the existing sessions. The next write that has to wait starts another attempt.
+ * The timeout for opening an extra session when the open sessions have no free slot. If the attempt
+ * fails, the waiting writes keep waiting for a slot in those sessions. The next write that has to
+ * wait starts another attempt.
  */
 const EXTRA_OPEN_TIMEOUT_MS = 5000;
 
@@ -238,6 +242,7 @@ export class Session {
   readonly #isOutstanding = new Uint8Array(SERIAL_WINDOW_SIZE);
   #timer: StackTimer | null = null;
   #lastSerial = 0;
+  /** Every write with a lower serial number has finished or been abandoned. */
   #ackedBelow = 1;
 
   constructor(sessionId: number) {
@@ -249,7 +254,7 @@ export class Session {
   }
 
   /**
-   * Calls `onInterval` periodically. Its argument says whether any write was in flight since the
+   * Calls `onInterval` periodically. `wasUsed` says whether any write was in flight since the
    * previous call.
    */
   startKeepAlive(

@@ -31,7 +31,10 @@ export class SharedCall<Result> {
     settled.catch(() => undefined);
   }
 
-  /** Whether it has ended, or all callers have given up. A new caller then needs a new call. */
+  /**
+   * Whether the call has ended, or all callers have given up. A new caller must then start a new
+   * call.
+   */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -63,7 +66,10 @@ export class SharedCall<Result> {
   }
 }
 
-/** For a request that was never sent. */
+/**
+ * The error for a caller whose signal is aborted while it waits. The caller's own request has not
+ * been sent yet, so the outcome is `notApplied`.
+ */
 function canceledError(): RequestError {
   return new RequestError("canceled", "notApplied", {
     message: "the request was canceled by its abort signal",

@@ -90,9 +90,9 @@ export class Contenders {
   }
 
   /**
-   * The next key after `key` that could be a contender's. It skips suffixes that cannot be a lease
-   * id. For example, `name/2026-01` is followed by `name/20260`, so even a million unrelated keys
-   * `name/2026-…` take only one request.
+   * The next key after `key` that could belong to a contender. Suffixes that cannot be a
+   * hexadecimal lease id are skipped. For example, `name/2026-01` gives `name/20260`, which sorts
+   * after every `name/2026-…` key. So even a million such unrelated keys take only one request.
    */
   #nextPossibleKey(key: Uint8Array): Uint8Array {
     const suffix = Buffer.from(key).toString("latin1", this.#prefix.length);

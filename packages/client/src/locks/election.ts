@@ -141,8 +141,8 @@ async function readLeader(
     const { contenders, revision } = await election.read(reads, options);
     const [oldestCandidate] = contenders;
     if (oldestCandidate === undefined) return { leader: null, revision };
-    // Candidates are ordered by create revision, so no new candidate can overtake the first. If the
-    // first candidate's key still exists in this second read, it is still the leader.
+    // The oldest candidate leads, and no later candidate can overtake it. So if its key still
+    // exists in this second read, that candidate is still the leader.
     const secondRead = await reads.list(oldestCandidate.key, options);
     const [leader] = secondRead.kvs;
     if (leader?.createRevision === oldestCandidate.createRevision && election.isContender(leader)) {
@@ -202,9 +202,9 @@ export class ElectionObserver extends CancellableIterator<StoredRecord> {
   }
 
   /**
-   * Yields the current leader's values, and returns when the leader may have changed. Throws
-   * `historyChanged` if the cluster has been restored or recovered since the observer started.
-   * `lineage.endReason` tells whether that has happened.
+   * Yields the current leader's values, and returns when the leader may have changed. `lineage`
+   * stands for the cluster's history as of the observer's start. If a restore or recovery has ended
+   * that history, throws `historyChanged`.
    */
   async *#followCurrentLeader(
     lineage: PinnedLineage,

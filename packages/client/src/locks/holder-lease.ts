@@ -22,8 +22,9 @@ import type { Writes } from "../store/writes.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
- * An acquisition this soon after a release suggests that the client takes locks in a loop, so its
- * lease may be reused. A released lease is also kept this long for the next acquisition.
+ * How long the lease of a released lock is kept for reuse. A lease is kept only if the client seems
+ * to take locks in a loop, meaning that it asked for this lock within this time of its previous
+ * release.
  */
 const REUSE_WINDOW_MS = 100;
 
@@ -39,7 +40,10 @@ interface SpareLease {
   readonly timer: StackTimer;
 }
 
-/** One client's pool of leases from released locks. They have no keys attached. */
+/**
+ * One client's pool of leases that are left over from released locks. No keys are attached to these
+ * leases.
+ */
 class SpareLeases {
   readonly #calls: ClientCalls;
   readonly #spares = new Set<SpareLease>();
@@ -61,10 +65,10 @@ class SpareLeases {
   add(lease: ClientLease, ttlMs: number): void {
     const timer = this.#calls.context.platform.stack.after(REUSE_WINDOW_MS, () => {
       this.#spares.delete(spare);
-      // Do not revoke a lease that has already ended. It may have ended because the cluster was
-      // restored from a backup. The client may report a restore only once, by failing the next
-      // request with `historyChanged`. A background revoke would swallow that error, which the
-      // application must see.
+      // Do not revoke a lease that has already ended, because the cause may be that the cluster was
+      // restored from a backup. The application learns of a restore when its next request fails
+      // with `historyChanged`. If this background revoke were that next request, the application
+      // might never see the error.
       if (!lease.signal.aborted) void lease[Symbol.asyncDispose]();
     });
     timer.unref();
@@ -95,6 +99,10 @@ export class HolderLease {
   readonly #spares: SpareLeases;
   readonly #lease: ClientLease;
   readonly #ttlMs: number;
+  /**
+   * Reading `aborted` on the lease's signal has a side effect: it ends a lease whose deadline has
+   * passed. The callback makes reading this controller's signal do the same.
+   */
   readonly #controller: AbortController = expiringAbortController(
     () => void this.#lease.signal.aborted,
   );
@@ -143,10 +151,10 @@ export class HolderLease {
   }
 
   /**
-   * Makes `release` revoke the lease instead of reusing it. Call it when the application reads the
-   * lock's key, which contains the lease id. The application may then attach its own keys to the
-   * lease, and expect the release to delete them. It may also assume that no later acquisition has
-   * the same key.
+   * Makes `release` revoke the lease instead of reusing it. Call this when the application reads
+   * the lock's key, because that key reveals the lease id. The application might attach its own
+   * keys to the lease, and expect them to be deleted on release. The application might also rely on
+   * each acquisition having a different key.
    */
   preventReuse(): void {
     this.#mayReuse = false;
@@ -229,11 +237,11 @@ export class HolderLease {
   };
 
   /**
-   * Revokes the lease as soon as the cluster is reachable again. Leases survive an outage of the
-   * cluster. If this client gave up during the outage, its key would stay in the lock's queue and
-   * block the other waiters.
-   * After a restore from a backup, the next ordinary request may fail with `historyChanged`. This
-   * request bypasses that check, so that the error still goes to the application.
+   * Revokes the lease as soon as the cluster is reachable again. A client may give up on a lock
+   * during an outage, but its lease survives the outage. Unless the lease is revoked, the client's
+   * key stays in the lock's queue and blocks the other waiters.
+   * This request skips the client's check for a restored cluster. So the `historyChanged` error
+   * that reports a restore goes to one of the application's own requests.
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {

@@ -1,6 +1,7 @@
 /*
- * etcd's recipe for locks and elections: the contender with the oldest key is the holder. In a
- * semaphore, the contenders with the `limit` oldest keys are the holders.
+ * etcd's recipe for locks and elections. Each client that wants the lock is a contender, and joins
+ * a queue by creating a key. The contender with the oldest key is the holder. In a semaphore with a
+ * limit of N, the N oldest contenders are the holders.
  */
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
@@ -44,9 +45,9 @@ export interface AcquireOptions {
   /** The timeout and abort signal for the wait. */
   readonly limits: RequestLimits;
   /**
-   * Called with each failure that makes the contender start again. Setting this callback also gives
-   * a timeout to the requests that join the queue. Otherwise they would be retried silently
-   * forever, and no failure would be reported.
+   * Called with each failure that makes the contender start again. If this callback is set, the
+   * lease grant and the put of the contender's key each get a timeout. Without a timeout, those
+   * requests would be retried silently forever, and the callback would see no failure.
    */
   readonly onRetry?: (error: RequestError) => void;
   /** Called each time the contender's key has been stored. */
@@ -78,15 +79,17 @@ type AttemptBody<Result> = (attempt: Attempt, lease: HolderLease) => Promise<Res
 const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "historyChanged"]);
 
 /**
- * The delay before a holder watches its own key for deletion, so that a briefly held lock needs no
- * watch. The watch starts from an earlier revision, so it misses nothing.
+ * How long a holder waits before it starts to watch its own key for deletion. A lock that is
+ * released sooner needs no watch. A deletion during the delay is not missed, because the watch
+ * starts from an earlier revision.
  */
 const KEY_MONITOR_DELAY_MS = 50;
 
 /**
- * Resolves when this client is a holder. At first the queue's watcher notices if the contender's
- * own key is deleted. It calls `onUnwatched` when it stops doing so, and a separate monitor then
- * takes over.
+ * Resolves when this client is a holder.
+ * A contender must notice if its own key is deleted. At first, the watch opened by `waitInQueue`
+ * covers that key. Once that watch no longer covers the key, `onUnwatched` is called, and schedules
+ * a separate monitor for the key.
  */
 export function acquire(deps: ClientDependencies, options: AcquireOptions): Promise<Holder> {
   return contend(deps, options, async (attempt, lease) => {
@@ -133,7 +136,8 @@ export async function tryAcquire(
       return { lease, holder: result === null ? null : requireAdmitted(attempt, holder, result) };
     },
   );
-  // The result is known, so a revocation that does not finish in time goes on in the background.
+  // The lock was not acquired, so revoke the lease to remove the key. If that fails or times out,
+  // still return null, and let `abandon` finish the revocation in the background.
   if (outcome.holder === null) {
     await outcome.lease
       .revoke(toRequestOptions(remainingLimits()))
@@ -219,7 +223,7 @@ async function runWithLimits<Result>(
 
 /**
  * Whether the error means that the cluster was unreachable, so that the acquisition can start
- * again. A lease that somebody has revoked does not count.
+ * again. A lost lease counts as an outage only if it timed out, and not if somebody revoked it.
  */
 function isOutageError(error: unknown, lease: HolderLease | null): error is RequestError {
   if (!(error instanceof RequestError)) return false;
@@ -277,9 +281,9 @@ function scheduleKeyMonitor(deps: ClientDependencies, holder: Holder, seenRevisi
 }
 
 /**
- * Returns the holder's key for the application to see. The key contains the lease id, so reusing
- * the lease for a later acquisition would recreate the same key. The application may rely on the
- * key never reappearing, so this also prevents that reuse.
+ * Returns the holder's key for the application to see, and prevents later acquisitions from reusing
+ * the lease. The key contains the lease id, so a reused lease would recreate the same key. The
+ * application may rely on a released key never reappearing.
  */
 export function exposeKeyAndPreventLeaseReuse({ key, lease }: Holder): Uint8Array {
   lease.preventReuse();

@@ -16,9 +16,9 @@ import type { OrDefault } from "../arguments/or-default.ts";
 
 export interface LockOptions {
   /**
-   * How long the lock stays held after its holder dies, in ms. At least 2,000; default 10,000. A
-   * live holder renews it automatically. `lock` and `campaign` raise a shorter TTL to the minimum,
-   * and the other calls reject it.
+   * How long the lock stays held after its holder dies, in ms. Default: 10,000. A live holder
+   * renews the lock automatically. The minimum is 2,000: `lock` and `campaign` use 2,000 if given
+   * less, while the other calls reject a lower value.
    */
   readonly ttlMs?: number;
   /**
@@ -45,8 +45,8 @@ export interface Lock extends AsyncDisposable {
    */
   readonly token: number;
   /**
-   * Aborts when the lock is lost for any reason, or may have been. Stop working then. The reason is
-   * a RequestError `leaseNotFound`.
+   * Aborts when the lock is lost, or may have been lost. Stop the protected work when that happens.
+   * `signal.reason` is then a RequestError with the code `leaseNotFound`.
    */
   readonly signal: AbortSignal;
   /** Releases the lock to the next waiter. */

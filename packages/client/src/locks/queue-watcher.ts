@@ -1,11 +1,12 @@
 /*
  * Waits in the queue of a lock, an election or a semaphore. Each contender has a key, and the queue
- * is ordered by token: the key's create revision. A waiter is a contender of this client.
- * Near the front, a client watches all of the queue's keys. That one watch shows both that the
- * older contenders have gone and that the waiter's own key is still there. So passing the lock on
- * takes one commit and no read.
- * Further back, the client watches only a few single keys ahead of it. So a release notifies a
- * bounded number of clients, no matter how many are waiting.
+ * is ordered by token, which is the key's create revision. The contenders that belong to this
+ * client are called waiters.
+ * If a waiter is near the front, the client watches all of the queue's keys. That one watch shows
+ * both that the older contenders have gone and that the waiter's own key is still there. So a lock
+ * handover takes one commit and no read.
+ * Further back, the client watches only a few single keys ahead of its waiter. So a release
+ * notifies a bounded number of clients, no matter how many are waiting.
  */
 import type { StackTimer } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
@@ -29,9 +30,9 @@ const STOP_FULL_WATCH_PLACES = 32;
  */
 const SINGLE_KEY_WATCHES_MAX = 16;
 /**
- * Watching the whole queue also delivers events for any unrelated keys that the application stores
- * under the lock's prefix. Many such events would delay passing the lock on. So if they exceed this
- * size between two changes of the queue, single keys are watched instead.
+ * A watch on the whole queue also delivers events for any unrelated keys that the application
+ * stores under the lock's prefix. Many such events would delay a lock handover. So if they total
+ * more than this many bytes between two changes of the queue, single keys are watched instead.
  */
 const UNRELATED_EVENTS_MAX_BYTES: number = 64 * 1024;
 const EVENT_OVERHEAD_BYTES = 256;
@@ -46,8 +47,8 @@ interface WatcherDependencies {
 interface WatchedTicket extends Ticket {
   /**
    * Called once, when the watcher stops monitoring the contender's own key. That happens when the
-   * contender gets its turn, or when only keys ahead of it are watched. The key still existed at
-   * `revision`.
+   * contender gets its turn, or when the watcher switches to single keys further ahead. `revision`
+   * is a revision at which the contender's key still existed.
    */
   readonly onUnwatched: (revision: number) => void;
 }
@@ -94,10 +95,7 @@ class QueueWatcher {
   #watchController: AbortController | null = null;
   /** The queue, while a watch keeps it current. */
   #watchedQueue: WaitQueue | null = null;
-  /**
-   * The token of the waiter whose predecessors' keys are being watched one by one. 0 if no single
-   * keys are watched.
-   */
+  /** While single keys are watched, the token of the waiter for which they were chosen. Otherwise 0. */
   #singleKeyWaiterToken = 0;
   #isResolveScheduled = false;
   #leaderCheckTimer: StackTimer | null = null;
@@ -264,7 +262,7 @@ class QueueWatcher {
 
   /**
    * Restarts the watches when the Raft leader changes. The old leader may be frozen or cut off, and
-   * watches on it would take seconds to notice.
+   * a watch that it serves would take seconds to detect the failure.
    */
   #checkLeaderLater(watchedEndpoint: string | null): void {
     const { nodes, platform } = this.#deps.calls.context;

@@ -145,9 +145,9 @@ export class WaitQueue {
     const value = this.#admission.encodedLimit === null ? null : toLatin1(bytes);
     this.#contendersByKey.set(toLatin1(key), { key, token, lease, value });
     if (this.#contendersByKey.size === size) return false;
-    // Contenders normally arrive in token order, but this one did not, so sort again. A key
-    // `name/LEASE-ID` counts as a contender only once it is attached to that lease. This can happen
-    // long after the key was created, and the token is the create revision.
+    // Sort again if this contender arrived out of token order. Its token is the revision at which
+    // its key, `name/LEASE-ID`, was created. But the key becomes a contender only when it is
+    // attached to that lease, which can be much later.
     if (token < this.#newestToken) {
       this.#contendersByKey = new Map(
         [...this.#contendersByKey].sort(([, a], [, b]) => a.token - b.token),

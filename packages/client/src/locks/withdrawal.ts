@@ -15,7 +15,8 @@ import type { Watches } from "../store/watch.ts";
 
 /**
  * Marks the lease and its lock as lost once the holder's key is deleted or detached from the lease.
- * The key was still in place at `seenRevision`.
+ * `token` is the key's create revision. `seenRevision` is a revision at which the key was known to
+ * exist.
  */
 export async function monitorHolderKey(
   { reads, watches }: { readonly reads: Reads; readonly watches: Pick<Watches, "watch"> },

@@ -127,7 +127,10 @@ class PrefixedCalls implements ClientCalls {
     this.#parentCalls.noteRevision(revision);
   }
 
-  /** Returns and clears a `historyChanged` error that the program has not seen yet, if any. */
+  /**
+   * Returns and clears a `historyChanged` error that the program has not seen yet, if any. That
+   * error means that the cluster's data was replaced, for example by a restore.
+   */
   takeUnreportedHistoryError(): RequestError | null {
     return this.#parentCalls.takeUnreportedHistoryError();
   }

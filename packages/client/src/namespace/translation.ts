@@ -56,13 +56,13 @@ const REQUEST_TRANSLATORS: TranslationTable<
   }),
   Txn: (request, prefix) => {
     const transaction = addPrefixToTransaction(request.transaction, prefix);
-    // Throws if the prefixes make it too large for a message.
+    // Throws if the prefixes make the transaction too large for a message.
     transactionBytes(transaction);
     return { transaction };
   },
-  // A lease's keys are listed in pages, each starting after `keysAfter`. For the first page it is
-  // empty, and becomes the bare prefix. The listing then starts at the namespace, and skips earlier
-  // keys.
+  // A lease's keys are listed in pages, each starting after `keysAfter`. For the first page,
+  // `keysAfter` is empty, so translating it gives just the prefix. The listing then skips the keys
+  // that sort before the namespace.
   LeaseTimeToLive: ({ keysAfter }, prefix) => ({
     keysAfter: keysAfter === undefined ? undefined : prefix.add(keysAfter),
   }),

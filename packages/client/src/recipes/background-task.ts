@@ -10,8 +10,9 @@ import { isDenied } from "../security/denial.ts";
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 2000;
 /**
- * Errors that are retried even before the first success. `historyChanged` is not among them,
- * because the caller must learn that the cluster was restored or recovered.
+ * Before a task's first success, an error normally ends the task. These errors are retried even
+ * then. `historyChanged` is not among them, because the caller must learn that the cluster was
+ * restored or recovered.
  */
 const ALWAYS_RETRIED_CODES: ReadonlySet<string> = new Set(["compacted", "leaseNotFound"]);
 

@@ -86,7 +86,7 @@ export function jsonDecoder<Value>(check: ValidateFunction<Value>): Decoder<Valu
     );
 }
 
-/** Replaces whatever `check` throws or rejects with. */
+/** Runs `check`. If it throws or rejects, the error is converted with `toError`. */
 export function mapValidationError<Value>(
   check: () => Value | Promise<Value>,
   toError: (cause: unknown) => Error,
@@ -102,7 +102,7 @@ export function mapValidationError<Value>(
   }
 }
 
-/** A key for an error message. */
+/** Quotes and escapes a key for use in an error message. */
 export function quotedKey(key: Uint8Array): string {
   return visibleText(JSON.stringify(Buffer.from(key).toString()));
 }
@@ -132,9 +132,9 @@ function unwrapSchemaResult<Value>(result: SchemaResult<Value>): Value {
 }
 
 /**
- * Throws if a validator function returned a boolean or nothing, as a type guard or an assertion
- * does. That result would be mistaken for the validated value. A boolean that equals the input is
- * accepted.
+ * Checks that a validator function returned the validated value. A type guard returns a boolean
+ * instead, and an assertion returns nothing, so both of those results throw. The exception is a
+ * boolean that equals the input, because the stored value may itself be a boolean.
  */
 function checkValidatorResult<Value>(input: unknown, result: Value): Value {
   if (result !== undefined && (typeof result !== "boolean" || result === input)) return result;

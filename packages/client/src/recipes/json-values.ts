@@ -138,8 +138,9 @@ export class JsonValues<Value, Input = Value> {
     const keyBytes = keyArgument(key);
     const text = losslessJson(value);
     const validation = this.#validateText(keyBytes, text);
-    // Await only an asynchronous validator. Otherwise the put starts synchronously, which keeps
-    // puts in order and reads the options before the call returns.
+    // Use `await` only if the validator is asynchronous. With a synchronous validator, the put then
+    // starts before this call returns. That keeps puts in order, and `options` is read before the
+    // caller can change it.
     if (isThenable(validation)) await validation;
     return await this.#deps.writes.put(keyBytes, text, options);
   }
@@ -219,7 +220,10 @@ export class JsonValues<Value, Input = Value> {
     }
   }
 
-  /** Checks the text and not the value, because JSON changes some values: a Date becomes a string. */
+  /**
+   * Validates the value as it will be read back from `text`, because JSON changes some values: a
+   * Date becomes a string.
+   */
   #validateText(key: Uint8Array, text: string): Value | Promise<Value> {
     return mapValidationError(
       () => this.#validate(JSON.parse(text)),

@@ -1,11 +1,11 @@
 /*
- * The updates and retried transactions of one client take turns at a key, oldest first, so that they
- * do not conflict with each other. The queue only saves work: every commit still carries its own
- * conditions, and is correct whenever it is sent.
- *
- * An update does not wait for the previous one to commit. It starts from the value that the previous
- * one is writing, and commits on the condition that the key has that value. The commits of such a
- * chain are in flight together, so they share syncs, and each still has its own revision.
+ * A per-key queue for one client's `update` calls and retried transactions. They take turns, oldest
+ * first, so that they do not conflict with each other. The queue is only an optimization: every
+ * commit still carries its own conditions, and is correct whenever it is sent.
+ * An update does not wait for the previous update to commit. It starts from the value that the
+ * previous update is writing, and commits only if the key then has that value. Such a sequence of
+ * updates is called a chain. A chain's commits are in flight together, so they share disk syncs.
+ * Each still gets its own revision.
  */
 import type { StackTimer } from "@quorate/wire/net";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
@@ -17,18 +17,19 @@ import type { StoredRecord } from "../values/stored-record.ts";
  */
 const CHAIN_MAX_TURNS = 64;
 /**
- * The maximum length of a chain after a conflict. It is shorter because, when several clients
- * compete for a key, all but one waste their whole chain and load the cluster.
+ * The maximum length of a chain after a conflict. When several clients compete for a key, only one
+ * client's chain succeeds. The other chains only add load to the cluster, so they are kept short.
  */
 const CHAIN_MAX_TURNS_AFTER_CONFLICT = 8;
 /**
- * Bounds the total size of a chain's values, because after one conflict all its later commits were
- * sent in vain.
+ * The maximum total size of a chain's values. If one commit conflicts, all later commits of the
+ * chain are wasted, and this limits the waste.
  */
 const CHAIN_MAX_BYTES: number = 256 * 1024;
 /**
- * The largest uncommitted value that an update may start from. Its commit condition repeats that
- * value, and must fit into one log entry together with a new value of any size.
+ * The largest uncommitted value that an update may start from. The update's transaction contains
+ * both that value, in its condition, and the new value. Both must fit into one log entry, even if
+ * the new value has the maximum size.
  */
 const CONDITION_MAX_BYTES: number = 32 * 1024;
 const BACKOFF_BASE_MS = 4;
@@ -38,11 +39,14 @@ const PROGRESS_RECORDS_MAX = 1024;
 /** The state of the key that an update starts from. */
 export interface BaseState {
   readonly found: StoredRecord | null;
-  /** Null if `found` was read from the store. Otherwise tells whether its commit succeeded. */
+  /**
+   * Null if `found` was read from the store. Otherwise the previous update is still writing
+   * `found`, and this promise tells whether that write succeeded.
+   */
   readonly pendingCommit: Promise<boolean> | null;
 }
 
-/** One attempt's exclusive use of the key, until it passes the key on or ends. */
+/** Exclusive use of the key by one attempt of a call. It lasts until `handOver` or `end` is called. */
 export interface Turn {
   /** The key's state as the previous attempt left it. Null if this attempt must read the key itself. */
   readonly baseState: BaseState | null;
@@ -51,9 +55,9 @@ export interface Turn {
   /** Lets the next attempt start from `baseState` while this one commits. */
   handOver(baseState: BaseState): void;
   /**
-   * Lets the waiting calls go ahead after `delayMs`, unless the returned timer is canceled. This is
-   * needed because the application's function may never settle, or may itself wait for a call in
-   * this queue.
+   * Lets the waiting calls go ahead after `delayMs`, unless the returned timer is canceled. Without
+   * this, the user's callback could block the queue forever: it may never finish, or may itself
+   * wait for another call in this queue.
    */
   releaseAfter(delayMs: number): StackTimer;
   end(result: "committed" | "conflict" | "failed"): void;
@@ -73,8 +77,9 @@ interface Waiter {
  */
 interface Chain {
   /**
-   * The newest ticket when the chain's read began. Later calls must not join the chain, because
-   * that read may be stale for them.
+   * The highest ticket that had been issued when the chain's first attempt read the key. A call
+   * with a higher ticket began after that read, so the value may be too old for it. Such a call
+   * must not join the chain.
    */
   readonly lastTicket: number;
   /** The state that the next attempt starts from. Null if no further attempt may join the chain. */
@@ -98,8 +103,9 @@ export class KeyQueue {
   /** Sorted by ticket. */
   readonly #waiters: Waiter[] = [];
   /**
-   * Each record says that at `atMs` the queue advanced for all calls with a higher ticket, which
-   * restarts their timeouts. Sorted by both ticket and time.
+   * A call's timeout restarts whenever the queue makes progress for it, for example when a call
+   * ahead of it commits. Each record restarts, at `atMs`, the timeouts of all calls whose ticket is
+   * higher than `ticket`. Both fields increase along the array.
    */
   readonly #progressRecords: { readonly ticket: number; readonly atMs: number }[] = [];
   #lastTicket = 0;
@@ -144,7 +150,7 @@ export class KeyQueue {
     this.#advanceSoon();
   }
 
-  /** Records that the queue has moved for the calls with a higher ticket. */
+  /** Restarts the timeouts of all calls whose ticket is higher than `ticket`. */
   recordProgress(ticket: number): void {
     const progress = this.#progressRecords;
     while ((progress.at(-1)?.ticket ?? -1) >= ticket) progress.pop();
@@ -157,7 +163,7 @@ export class KeyQueue {
     progress.splice(0, 2, { ticket: first.ticket, atMs: second.atMs });
   }
 
-  /** When the queue last moved for `ticket`. */
+  /** When the timeout of the call with `ticket` was last restarted. */
   lastProgressAtMs(ticket: number): number {
     return this.#progressRecords.findLast((record) => record.ticket < ticket)?.atMs ?? -Infinity;
   }
@@ -169,8 +175,8 @@ export class KeyQueue {
   }
 
   /**
-   * Starts the next turn in a microtask. The delay lets a call that retries at once queue again
-   * first, and so keep its place.
+   * Starts the next turn in a microtask. The call whose turn has just ended may want to retry. The
+   * delay lets it get back in line first, so that it keeps its place.
    */
   #advanceSoon(): void {
     void Promise.resolve().then(() => this.#advance());
@@ -217,8 +223,9 @@ export class KeyQueue {
         }),
       end: (result) => {
         if (!isOvertaken) chain.running -= 1;
-        // End the chain: its latest value may not have been committed, or was outdated by a commit
-        // from outside the chain.
+        // Let no more attempts join the chain, because the chain's latest value may be wrong.
+        // Either this attempt did not commit, or it committed after later attempts had overtaken
+        // it.
         if (result !== "committed" || isOvertaken) chain.baseState = null;
         if (result === "committed") this.conflictsSinceCommit = 0;
         if (result === "conflict" && !chain.hasConflict) this.conflictsSinceCommit += 1;

@@ -22,7 +22,10 @@ import { awaitDisposal } from "../store/disposal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 export interface LeadOptions {
-  /** How long the leadership outlives a dead leader, in ms. At least 2,000; default 10,000. */
+  /**
+   * The TTL of the leader's lease, in ms: if the leader dies, another candidate can take over after
+   * this long. At least 2,000; default 10,000.
+   */
   readonly ttlMs?: number;
   /**
    * Stops the candidate when aborted. If the `work` function is running, its own signal is aborted
@@ -30,15 +33,15 @@ export interface LeadOptions {
    */
   readonly signal?: AbortSignal;
   /**
-   * Called with each failure after which `lead` keeps campaigning, such as a lost leadership or an
-   * unreachable cluster.
+   * Called for each error that does not stop `lead`, such as lost leadership or an unreachable
+   * cluster. `lead` then keeps campaigning.
    */
   readonly onError?: (error: Error) => void;
 }
 
 /**
- * The argument of the function that `lead` runs. Its signal aborts when leadership is lost or the
- * candidate is stopped.
+ * The argument that `lead` passes to its `work` function. Its `signal` aborts when leadership is
+ * lost or the candidate is stopped.
  */
 export type Leading = Pick<Leadership, "key" | "token" | "signal" | "proclaim">;
 
@@ -71,8 +74,8 @@ export async function lead(
 }
 
 /**
- * Campaigns, runs the application's function and resigns, in a loop. Runs of the function therefore
- * never overlap.
+ * A loop that campaigns, runs the application's `work` function once elected, and then resigns. The
+ * next campaign starts only after `work` has ended, so calls of `work` never overlap.
  */
 class Candidate implements ClientResource {
   readonly ended: Promise<void>;
@@ -146,23 +149,25 @@ class Candidate implements ClientResource {
       await this.#pause(pauseMs * (0.5 + random() / 2));
       pauseMs = Math.min(PAUSE_MAX_MS, pauseMs * 2);
     }
-    // Wait for the revocation: closing the client would cancel it, and the leftover key could win
-    // the election.
+    // Wait until the abandoned campaign's lease is revoked. Otherwise closing the client would
+    // cancel the revocation, and this candidate's key would remain and could still win the
+    // election.
     if (this.#pendingRevocation !== null) {
       await awaitDisposal(this.#deps.calls.context, this.#pendingRevocation);
     }
   }
 
   /**
-   * Whether `error` makes `lead` reject instead of retrying. An access error does so only if the
-   * candidate has never entered the election, because the candidate is then probably misconfigured.
+   * Whether `error` makes `lead` reject instead of retrying. An authentication or permission error
+   * is retried if the candidate has entered the election before. If it never has, it is probably
+   * misconfigured, so `lead` rejects.
    */
   #isNonRetryable(error: unknown): boolean {
     if (!(error instanceof RequestError)) return true;
     return NON_RETRYABLE_CODES.has(error.code) || (isDenied(error) && !this.#hasEnteredElection);
   }
 
-  /** Runs the function during one leadership, and then resigns. */
+  /** Runs `work` once, after winning the election, and then resigns. */
   async #runAsLeader(holder: Holder): Promise<void> {
     const { lease } = holder;
     const leadership = new HeldLeadership(this.#deps.writes, holder);

@@ -11,7 +11,10 @@ import { shallowFrozenCopy, frozenCopy, readOnlyRecord } from "./read-only.ts";
  */
 export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
 
-/** New rows by id, which is the key as a Latin-1 string. Undefined deletes a row. */
+/**
+ * Changes to the table: the new row for each row id, or `undefined` if the row is to be deleted. A
+ * row's id is its key as a Latin-1 string.
+ */
 type Update<Value> = ReadonlyMap<string, Row<Value> | undefined>;
 
 /**
@@ -74,7 +77,7 @@ export class MirrorTable<Value> {
     for (const [id, row] of update) this.#set(id, row);
   }
 
-  /** Replaces the whole content, after a load. */
+  /** Replaces all rows with `loaded`, the result of reading all mirrored keys from the cluster. */
   replace(loaded: Update<Value>): void {
     for (const id of this.#rows.keys()) if (!loaded.has(id)) this.#set(id, undefined);
     this.apply(loaded);

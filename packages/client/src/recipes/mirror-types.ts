@@ -11,16 +11,20 @@ import type { InvalidValueError, Validator } from "./decoder.ts";
 export type MirrorState = "current" | "disconnected" | "closed";
 
 export interface MirrorOptions<Value = unknown> {
-  /** Parses each value as JSON, once per change. A validator also checks it, and gives it its type.
-   * Readers get a frozen copy of the result, in which instances of your classes are kept as they are. */
+  /**
+   * Parses each value as JSON, once per change. Pass a validator instead of `true` to also check
+   * the value and infer its type. Readers get a frozen copy of the result. Instances of your own
+   * classes within the result are kept as they are.
+   */
   readonly json?: true | Validator<Value, unknown>;
   /** The timeout of each request that loads a page of keys, in ms. Default: the client's. */
   readonly timeoutMs?: number;
   /** Aborting it cancels the first load, or closes the mirror. */
   readonly signal?: AbortSignal;
   /**
-   * Called with each new state and its cause. Also called, even if the state is unchanged, when
-   * access is denied, and with the error `historyChanged` after a cluster restore.
+   * Called with each new state and the error that caused it. It is also called in two cases where
+   * the state may be unchanged: when access is denied, and after a cluster restore (with the error
+   * `historyChanged`).
    */
   readonly onStateChange?: (state: MirrorState, error: Error | null) => void;
 }
@@ -109,17 +113,18 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /** The keys with invalid values, in key order. */
   invalidEntries(): readonly InvalidEntry[];
   /**
-   * Streams the changes from this call on. If the mirror has to load all keys again, the difference
-   * from its old copy arrives as a change. Changes that the loop has not read yet are merged. So
-   * however slow the loop is, the mirror retains at most one old value per key for it. The loop
-   * ends with {@link close} or when the client is closed, and fails with `canceled` if a signal
-   * aborts.
+   * Streams the changes that happen after this call, for a `for await` loop. If the mirror has to
+   * reload all keys, the difference from its old copy arrives as a change.
+   * Unread changes are merged, so even a slow loop makes the mirror retain at most one old value
+   * per key. The loop ends with {@link close} or when the client is closed, and fails with
+   * `canceled` if a signal aborts.
    */
   changes(options?: { readonly signal?: AbortSignal }): MirrorChangeStream<Value>;
   /**
-   * Resolves once the mirror has reached `revision`, such as that of your own write. A revision
-   * that changed only other keys arrives with the node's next progress report. Rejects with
-   * `historyChanged` if the cluster is rebuilt or restored during the wait.
+   * Resolves once the mirror has reached `revision`, such as that of your own write. If that
+   * revision changed none of the mirrored keys, the mirror learns of it from the node's next
+   * progress report. Rejects with `historyChanged` if the cluster is rebuilt or restored during the
+   * wait.
    */
   waitFor(
     revision: number,

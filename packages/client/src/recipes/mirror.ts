@@ -44,10 +44,10 @@ const WATCH_OPEN_TIMEOUT_MS = 1000;
 const NO_END = "\0";
 
 /**
- * A mirror is in the state `current` only if it was known to be up to date at most this long ago.
- * Even a healthy mirror needs up to 4.5 s to learn that. The client polls the cluster's revision
- * every 2 s. If the mirrored keys are idle, the watch's progress notification takes up to 2.5 s
- * more.
+ * A mirror (a local copy of keys) is in the state `current` only if it was known to be up to date
+ * at most this long ago. Even in a healthy cluster, confirming that a mirror is up to date can take
+ * 4.5 s: the client polls the cluster's revision every 2 s, and if the mirrored keys are idle, the
+ * watch takes up to 2.5 s more to report that revision.
  */
 const FRESHNESS_LIMIT_MS = 6000;
 
@@ -66,7 +66,10 @@ export async function mirror<Value>(
   return await new LiveMirror<Value>(deps, selected, options, (record) => record).start();
 }
 
-/** Loads the keys at one revision and watches from the next. If the watch ends, it loads again. */
+/**
+ * A mirror that loads the keys at one revision, and then watches them from the next revision. If
+ * the watch ends, the mirror reloads the keys.
+ */
 export class LiveMirror<Value> implements Mirror<Value> {
   readonly #deps: ClientDependencies;
   readonly #keys: Keys;
@@ -77,8 +80,9 @@ export class LiveMirror<Value> implements Mirror<Value> {
   readonly #age: MirrorAge;
   #revision = 0;
   /**
-   * The cluster history that {@link #revision} belongs to. A restore or recovery starts a new
-   * lineage, whose revisions cannot be compared with the old ones. Null before the first load.
+   * The lineage (one unbroken history of the cluster) that {@link #revision} belongs to. A restore
+   * or recovery starts a new lineage, whose revisions cannot be compared with the old ones. Null
+   * before the first load.
    */
   #lineage: PinnedLineage | null = null;
   /**
@@ -283,8 +287,9 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   /**
-   * Once the mirror has caught up with its node, sets the state by the mirror's age. The age
-   * matters because that node may itself lag behind the cluster.
+   * Updates the state from the mirror's age: the time since it was last known to be up to date.
+   * Does nothing until the mirror has caught up with the node that serves its watch. Catching up
+   * alone does not make the mirror `current`, because that node may lag behind the cluster.
    */
   #updateState(): void {
     const task = this.#task;
@@ -309,8 +314,8 @@ function decoderOption(
 }
 
 /**
- * @throws RequestError `historyChanged` if the client has seen a restore or recovery end this
- * lineage.
+ * @throws RequestError `historyChanged` if the client has learned that this lineage was ended by a
+ * restore or recovery.
  */
 function throwIfLineageEnded({ endReason }: PinnedLineage): void {
   if (endReason !== null) throw historyChangedError(endReason);
@@ -329,8 +334,8 @@ class MirrorAge {
   readonly #mirror: AgeSource;
   readonly #updateState = (): void => this.#mirror.updateState();
   /**
-   * Records when each recent revision was known to be the cluster's latest. Null before the first
-   * load.
+   * The client's recent linearizable reads. Each shows which revision the cluster had at a known
+   * time. Null before the first load.
    */
   #revisionConfirmations: Confirmations | null = null;
   #lastUpToDateAt: ClockReading;
@@ -395,8 +400,9 @@ interface ChangeSource<Value> {
 }
 
 /**
- * One reader of a mirror's changes. A generator would not do: the reader must record changes before
- * the first `next()`, and must stop recording if `return()` is called before any `next()`.
+ * An async iterator over a mirror's changes, for one reader. It is not a generator, because a
+ * generator runs no code before the first `next()`. This iterator must collect changes from its
+ * creation, and must clean up in `return()` even if `next()` was never called.
  */
 class MirrorChanges<Value> implements MirrorChangeStream<Value> {
   readonly #source: ChangeSource<Value>;

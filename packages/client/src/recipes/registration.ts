@@ -41,7 +41,7 @@ export type RegistrationState = "registered" | "registering" | "superseded" | "c
 
 export interface RegisterOptions {
   /**
-   * The instance's name. With a stable one, such as the host name, a restarted process replaces its
+   * The instance's id. If it is stable, such as the host name, a restarted process replaces its
    * predecessor at once. Default: a random id, so the predecessor stays listed until its TTL ends.
    */
   readonly id?: string;
@@ -49,11 +49,14 @@ export interface RegisterOptions {
   readonly ttlMs?: number;
   /** The timeout of the first registration, in ms. Default: the client's. */
   readonly timeoutMs?: number;
-  /** Aborting it cancels the first registration, or deregisters. */
+  /**
+   * Aborting this signal cancels the first registration. If that has already succeeded, it
+   * deregisters the instance.
+   */
   readonly signal?: AbortSignal;
   /**
-   * Called with each new state and its cause. Also called, even if the state is unchanged, when
-   * access is denied, and with the error `historyChanged` after a cluster restore.
+   * Called with each new state and the error that caused it. Two errors are reported even if the
+   * state is unchanged: denied access, and `historyChanged` after a cluster restore.
    */
   readonly onStateChange?: (state: RegistrationState, error: Error | null) => void;
 }
@@ -299,7 +302,7 @@ class LiveRegistration implements Registration {
   }
 
   /**
-   * Resolves when the key changes, the lease ends, the program has a new value or the watch is
+   * Resolves when the key changes, the lease ends, `update` sets a new value, or the watch is
    * denied.
    */
   async #untilChanged(revision: number, lease: Lease): Promise<void> {

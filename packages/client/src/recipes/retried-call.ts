@@ -18,24 +18,25 @@ import { rethrowToCaller } from "../runtime/caller-stack.ts";
 export const TRANSACT_OPTIONS: readonly string[] = [...CANCELLATION_OPTION_NAMES, "maxAttempts"];
 
 /**
- * No attempt should run during this final fraction of the timeout. If a commit timed out, its
- * outcome would be `unknown`.
+ * The final fraction of a call's timeout, in which no attempt should run. The margin avoids timing
+ * out during a commit, which would leave the call's outcome `unknown`.
  */
 const DEADLINE_MARGIN_FRACTION = 0.1;
 /**
- * A call may hold up its key's queue for this long while the application's callback runs. After
- * that, later calls may overtake it. A retry gets extra time: twice the callback's previous
- * duration.
+ * A client's calls that contend for the same key take turns in a queue. If the application's
+ * callback runs for longer than this, later calls may overtake its call. A retry gets extra time:
+ * twice the callback's previous duration.
  */
 const OVERTAKE_AFTER_MS = 100;
 /**
- * Once this many of its retries have lost to other writers, a call moves to the back of the queue,
- * and gets no extra time for its callback.
+ * A call moves to the back of the queue once this many of its retries have ended in a conflict.
+ * From then on, its callback gets no extra time.
  */
 const CONFLICTS_BEFORE_DEMOTION = 3;
 /**
- * After this many consecutive conflicts a call counts as starving, and its retries stop extending
- * its timeout. The limit is high because busy clients that compete for a key take turns at winning.
+ * A retry normally restarts a call's default timeout. After this many consecutive conflicts it no
+ * longer does, and the call counts as starving. The limit is high because busy clients that compete
+ * for a key take turns at winning, so a long series of conflicts is normal.
  */
 const STARVING_AFTER_CONFLICTS = 100;
 
@@ -48,7 +49,7 @@ const QUEUES = new WeakMap<object, Map<string, KeyQueue>>();
 /** The result of an attempt that certainly had no effect, and may be retried. */
 export class Conflict {
   readonly code: "conflict" | "compacted";
-  /** The key at whose queue the next attempt waits. */
+  /** The next attempt waits in this key's queue. */
   readonly key: Uint8Array;
   /** Names what was changed, for an error message. */
   readonly changedKeysText: string;
@@ -71,9 +72,9 @@ interface QueuePosition {
   /** The call's number in the queue. Lower tickets go first. */
   ticket: number;
   /**
-   * The call's timeout restarts whenever the queue advances ahead of this ticket. This field
-   * normally equals `ticket`. A starving call keeps the old value here when it moves to the back of
-   * the queue, so that the call eventually times out.
+   * The ticket used for the timeout, which restarts whenever a call ahead of this ticket makes
+   * progress. It normally equals `ticket`. When a starving call moves to the back of the queue,
+   * only `ticket` changes, so that the call eventually times out.
    */
   deadlineTicket: number;
   readonly key: Uint8Array;
@@ -100,8 +101,9 @@ export class RetriedCall {
   #turn: Turn | null = null;
   #lastConflict: Conflict | null = null;
   /**
-   * The number of retries that ended in a conflict. A retry is not counted if its callback was
-   * quick and it started from the value that the previous call in the queue was writing.
+   * The number of retries that ended in a conflict. An update may start from the uncommitted value
+   * of the previous call in the queue, so that its success depends on that call. Such a retry is
+   * counted only if its callback was slow.
    */
   #conflictedRetries = 0;
   #lastCallbackDurationMs = 0;

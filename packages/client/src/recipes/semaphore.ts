@@ -14,7 +14,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
  * One of a semaphore's permits, held like a {@link Lock}. Fencing tokens increase in the order in
- * which permits are granted, but several are valid at once.
+ * which permits are granted. Unlike with a lock, several tokens can be valid at once.
  */
 export type Permit = Lock;
 

@@ -34,9 +34,9 @@ const TXN_OPERATIONS_MAX: number = LIMITS.longTransactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_OPTION_RULES = [...COMMON_PUT_RULES, ...UNCONDITIONAL_WRITE_RULES];
 /**
- * If a commit fails, extra reads in its failure branch identify the conflicting keys. These reads
- * are called probes. A commit above this size has no probes, because they would send every key of
- * the conditions a second time.
+ * The size of the largest commit that includes probes. Probes are extra reads in the commit's
+ * failure branch, which show which keys conflicted. They repeat the key of every condition, so a
+ * larger commit leaves them out.
  */
 const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
@@ -47,7 +47,7 @@ export interface TransactOptions {
    * set this option, the timeout restarts each time the call moves up in that queue.
    */
   readonly timeoutMs?: number;
-  /** How often the function may run. Default: as often as the timeout allows. */
+  /** The maximum number of times that the function runs. Default: as many as the timeout allows. */
   readonly maxAttempts?: number;
   /**
    * Aborting it fails the call with `canceled`. The commit may already have been sent, so check the
@@ -64,9 +64,8 @@ export interface TxListOptions {
 export type TxPutOptions = Pick<PutOptions, "lease" | "ignoreLease" | "ttlMs">;
 
 /**
- * One attempt of a transaction. Its reads see the store at one revision, plus its own writes. A key
- * that the attempt itself wrote is read back with revisions and `version` 0, because it is not
- * committed yet.
+ * One attempt of a transaction. Its reads see the store at one revision, plus its own writes. Those
+ * writes are not committed yet, so their `createRevision`, `modRevision` and `version` are all 0.
  */
 export interface Tx {
   /** Counts from 1. */
@@ -201,8 +200,8 @@ class TxAttempt implements Tx {
     let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_OPTION_RULES));
     const earlierWrite = this.#writes.get(keyId(keyBytes));
     // `ignoreLease` keeps the key's current lease. If this attempt has already written the key,
-    // that write's lease is the current one. Copy it here, because only the last write of a key is
-    // sent.
+    // that means the lease of the earlier write. Copy that lease, because only the last write of a
+    // key is sent.
     if (earlierWrite !== undefined && expiry.ignoreLease) {
       if (earlierWrite.put === null) {
         const message = `ignoreLease needs a key, but the transaction deleted ${quotedKey(keyBytes)}`;

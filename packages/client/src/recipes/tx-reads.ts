@@ -31,8 +31,9 @@ interface Dependency {
 type ConflictProbe = ReturnType<typeof list>;
 
 /**
- * The reads of one attempt at an optimistic transaction. They all see the same revision. Each adds
- * conditions to the commit, which make it fail if the data read has changed since.
+ * The reads of one attempt at an optimistic transaction. They all see the same snapshot: the store
+ * at one revision. Each read adds conditions, so that the commit fails if the data has changed
+ * since it was read.
  */
 export class TxReads {
   /**
@@ -45,7 +46,7 @@ export class TxReads {
   readonly #clientCalls: ClientCalls;
   readonly #transactionCall: RetriedCall;
   readonly #dependencies = new Map<string, Dependency>();
-  /** The read that fixes the snapshot's revision. */
+  /** The first read. All later reads use its revision. */
   #firstRead: Promise<SnapshotRead> | null = null;
   #revision = 0;
 
@@ -147,8 +148,8 @@ export class TxReads {
       return await this.#firstRead;
     }
     const { revision } = await this.#firstRead;
-    // At revision 0 the store was empty. Do not send a request, in which revision 0 would mean the
-    // current revision.
+    // At revision 0 the store was empty, so answer without a request. A node would take revision 0
+    // to mean the current revision.
     if (revision === 0) return { kvs: [], revision };
     return await this.#readPages(range, limit, revision);
   }

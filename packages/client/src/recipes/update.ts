@@ -11,8 +11,8 @@ import { Conflict, RetriedCall } from "./retried-call.ts";
 import { uncommittedRecord, type Expiry, expiryOptions } from "./transact.ts";
 
 /**
- * Computes the bytes to store and the call's result. It must use only the key and value of `found`,
- * because the record may not be committed yet, and then has no revisions.
+ * Computes the bytes to store and the call's result from the key's current record, `found`. It must
+ * use only the record's key and value, because a record that is not yet committed has no revisions.
  */
 type ComputeNewValue<Result> = (
   found: StoredRecord | null,
@@ -53,8 +53,8 @@ async function runOnce<Result>(
     pendingCommit: null,
   };
   if (baseState !== turn?.baseState) call.recordReply();
-  // The record may come from the previous update, which may have reached the same key through
-  // another namespace, and so under another name. Replace that name with this call's `key`.
+  // The record may come from the previous update. If that update used another namespace (key
+  // prefix), the record's key is relative to that prefix. So replace it with this call's `key`.
   const found = baseState.found === null ? null : storedRecord({ ...baseState.found, key });
   let changeResult: Awaited<ReturnType<ComputeNewValue<Result>>>;
   try {

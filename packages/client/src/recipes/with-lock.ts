@@ -12,7 +12,7 @@ import type { AcquireOptions, ClientDependencies } from "../locks/holder.ts";
 import { keyLostError } from "../locks/withdrawal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** The lock or semaphore permit that is held while a function runs. It is passed to that function. */
+/** The held lock or semaphore permit, as passed to the function that runs under it. */
 export type Holding = Pick<Lock, "key" | "token" | "signal">;
 
 /** A function that runs under a lock or a permit. It should stop when the signal aborts. */
@@ -60,8 +60,8 @@ export async function whileHeld<Result>(
 }
 
 /**
- * Returns an error if the lock was lost, or else null. The lease's signal reports a deleted key
- * with a delay, so the key is read as well.
+ * Returns an error if the lock was lost, or else null. Reads the lock's key to find out, because
+ * the lease's abort signal fires only some time after the key is deleted.
  */
 async function checkLockLost(
   { reads }: ClientDependencies,

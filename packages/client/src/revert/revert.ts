@@ -37,7 +37,10 @@ const END_OF_TIME = new Date(8.64e15);
 
 const LISTED_FAILURES_MAX = 1000;
 
-/** Each key takes one nested transaction, so a batch stays within the limit of 128 operations. */
+/**
+ * The most keys per batch. A batch is one transaction with one operation per key, and a transaction
+ * may have at most 128 operations.
+ */
 const BATCH_KEYS_MAX = 100;
 /**
  * The maximum size of a batch, so that it does not delay other clients. A key and value above this
@@ -125,8 +128,8 @@ async function findRevisionAt(
   time: Date,
   limits: RequestOptions,
 ): Promise<number> {
-  // Reject a time in the future. This machine's clock cannot decide that alone, because the
-  // cluster's clock may be ahead of it. So the time must also be after the cluster's latest write.
+  // Reject a time in the future. The cluster's clock may be ahead of this machine's, so a time
+  // counts as future only if it is after both the local time and the cluster's latest write.
   const latestRevision =
     time.getTime() > Date.now()
       ? await dependencies.reads.revisionAt(END_OF_TIME, limits)

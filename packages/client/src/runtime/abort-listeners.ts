@@ -59,8 +59,8 @@ export function publicAbortController(): AbortController {
 /**
  * Like {@link publicAbortController}, but for a signal that aborts at a deadline. After a process
  * pause or a long computation, the deadline may have passed although its timer has not fired yet.
- * So reading the signal's state first calls `abortIfOverdue`, which must abort the signal if it is
- * overdue.
+ * So `abortIfOverdue` is called before each read of the signal's state. It must abort the signal if
+ * the deadline has passed.
  */
 export function expiringAbortController(abortIfOverdue: () => void): AbortController {
   const controller = publicAbortController();

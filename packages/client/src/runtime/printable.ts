@@ -6,8 +6,9 @@ import { visibleText } from "@quorate/wire/text";
 /** How many bytes of a binary value are printed: as many as Node prints of a Buffer. */
 const SHOWN_BYTES = 50;
 /**
- * How many levels of nesting `console.log` shows. That is enough for any result. Nested
- * transactions can go deeper, but each formats itself, and so gets this many levels again.
+ * How many levels of nesting `console.log` shows. Only the results of nested transactions go
+ * deeper. They are still shown in full, because each nested result is formatted separately, with
+ * this depth.
  */
 const SHOWN_DEPTH = 4;
 
@@ -54,8 +55,8 @@ function toJSON(this: object): object {
 }
 
 /**
- * Formats the object for `console.log`. It returns a string, because Node would abbreviate a nested
- * object to `[Object]`.
+ * Formats the object for `console.log`. It returns a finished string. If it returned an object,
+ * Node would apply its own depth limit, and print nested objects as `[Object]`.
  */
 function formatForConsole(this: object, _depth: number, options: InspectOptions): string {
   const shown = convertByteFields(this, (bytes) => ({

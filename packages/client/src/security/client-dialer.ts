@@ -20,8 +20,8 @@ import { AnswerError } from "../runtime/request-error.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
- * The TLS material for each set of credentials. It is cached so that their connections share a TLS
- * context.
+ * The TLS certificates and key for each set of credentials. They are cached so that connections
+ * with the same credentials share a TLS context.
  */
 const tlsMaterialCache = new WeakMap<Credentials, TlsMaterial>();
 
@@ -81,9 +81,11 @@ export class ClientDialer extends Dialer {
 
   /**
    * Whether reconnecting may help after the node has stopped accepting this connection's
-   * credentials. It may if the credentials were replaced since the connection was dialed. It also
-   * may with a password: setting a user's password, even to the same value, ends the user's logins.
-   * @param hasRetriedLogin whether a fresh login was already tried without success. This prevents a
+   * credentials. There are two such cases:
+   * - The client's credentials were replaced after the connection was dialed.
+   * - The client uses a password. Setting a user's password ends that user's logins even if the
+   * value is unchanged, so a new login may succeed.
+   * @param hasRetriedLogin whether a new login was already tried without success. This prevents a
    * reconnect loop.
    */
   mayReconnectHelp(dialing: Dialing, hasRetriedLogin: boolean): boolean {

@@ -42,8 +42,8 @@ export function resolveCredentials(
   let cached: { readonly loaded: Credentials; readonly withLogin: Credentials } | null = null;
   return () => {
     const loaded = source.current();
-    // Drop the client certificate, which might be the admin's, so that only the password identifies
-    // the client.
+    // With a password, the client should be identified by that password alone. So leave out the
+    // client certificate, which might belong to another user, such as the admin.
     const { clusterId, endpoints, ca } = loaded;
     if (cached?.loaded !== loaded) {
       cached = { loaded, withLogin: createCredentials({ clusterId, endpoints, ca, ...login }) };

@@ -41,7 +41,8 @@ export class CredentialsSource {
   }
 
   /**
-   * The same object until a file changes. While a file is missing or half-written, the last good
+   * Returns the credentials, and reloads them first if a file has changed. Without a change, it
+   * returns the same object each time. While a file is missing or half-written, the last good
    * credentials stay in use.
    */
   current(): Credentials {
@@ -86,9 +87,9 @@ export function createCredentialsSource(optionValue: unknown): CredentialsSource
   if (typeof optionValue === "string" && !isFileContents(optionValue)) {
     if (optionValue.trim() === "") throw credentialsError("credentials", "the path is empty");
     const path = toAbsolutePath(optionValue.trim());
-    // `optionValue` may be a secret that was passed by mistake. Errors hide any text that does not
-    // look like a path, but making a secret absolute would make it look like one. So use `path`
-    // only if the file exists or `optionValue` already looks like a path.
+    // `optionValue` may be a secret that was passed by mistake. Error messages show a value only if
+    // it looks like a path. `path` always does, because it is absolute, so it could leak the
+    // secret. Use `path` only if the file exists or `optionValue` itself looks like a path.
     return new CredentialsSource(
       () =>
         readCredentials(existsSync(path) || PATH_PATTERN.test(optionValue) ? path : optionValue),
@@ -158,7 +159,10 @@ export function createTlsSource(optionValue: unknown): CredentialsSource {
   }, paths);
 }
 
-/** `part` is PEM text, its bytes, or a path, which is added to `paths`. */
+/**
+ * Returns a function that reads `part` as PEM text. `part` may be the text, its bytes, or a file's
+ * path. A path is also appended to `paths`.
+ */
 function createPemReader(part: unknown, name: string, paths: string[]): () => string {
   if (typeof part === "string" && !isFileContents(part)) {
     const path = toAbsolutePath(part);

@@ -36,7 +36,8 @@ export function isDenied(error: unknown): error is RequestError {
  */
 export function deniedError(attempts: readonly Attempt[]): RequestError | null {
   const denied = attempts.filter(({ error }) => denialCode(error) !== null);
-  // A node's rejection of the client is more informative than the client's distrust of a node.
+  // Prefer an attempt in which a node rejected the client. That error says more than
+  // `untrustedNode`, where the client rejected the node.
   const shown = denied.find(({ error }) => denialCode(error) !== "untrustedNode") ?? denied[0];
   const code = denialCode(shown?.error);
   if (shown === undefined || code === null) return null;

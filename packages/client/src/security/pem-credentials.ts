@@ -78,9 +78,9 @@ export function parsePemCredentials(text: string, source: string): Credentials {
     throw credentialsError(source, "its private key matches none of its certificates");
   }
   const intermediateCas = caCertificates.filter(({ issuer, subject }) => issuer !== subject);
-  // An intermediate CA may have several certificates, such as an expired one and its renewal. A
-  // node remembers only the first that the client sends, and checks it again later. So put the
-  // currently valid ones first.
+  // An intermediate CA may have several certificates, such as an expired certificate and its
+  // renewal. A node remembers only the first of these that the client sends, and later rechecks
+  // that certificate's validity. So put the currently valid certificates first.
   intermediateCas.sort(
     (a, b) => Number(isValidAt(b, Date.now())) - Number(isValidAt(a, Date.now())),
   );

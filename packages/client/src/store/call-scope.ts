@@ -22,9 +22,9 @@ import type { RequestOptions } from "../connection/client-options.ts";
  */
 export class CallScope implements ClientResource {
   /**
-   * Returns the remaining timeout and the signal, to pass to a request. Always limit a write this
-   * way, and not with {@link race}. `race` reports every timeout as `notApplied`, but a write that
-   * timed out may have been applied.
+   * Returns the remaining timeout and the signal, to pass to a request. Always pass these to a
+   * write, instead of wrapping the write in {@link race}. `race` reports every timeout as
+   * `notApplied`, but a write that timed out may have been applied.
    */
   readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;
@@ -59,7 +59,7 @@ export class CallScope implements ClientResource {
     return this.#abortController.signal;
   }
 
-  /** Runs `work` and settles like it, unless the scope ends first. */
+  /** Runs `work`, and passes on its result or error. Rejects if the scope ends first. */
   async race<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const { signal } = this;
     signal.throwIfAborted();
@@ -123,7 +123,7 @@ export function trackRemainingLimits(
   return () => limitsAfter(limits, stack.nowMs() - beganMs);
 }
 
-/** `limits` as the options of a public method. */
+/** Converts `limits` to the options object that the client's public methods accept. */
 export function toRequestOptions({
   timeoutMs,
   signal,

@@ -16,13 +16,19 @@ const EVENT_OVERHEAD_BYTES = 400;
  */
 const sharedEvents = new WeakMap<WatchEvents, readonly WatchEvent[]>();
 
-/** Groups the events of each revision into one change. They may arrive in several messages. */
+/**
+ * Groups the events of each revision into one change. The events of one revision may arrive in
+ * several messages.
+ */
 export class ChangeCollector {
   /** The first revision that has not been delivered completely, or 0 if it is not known yet. */
   nextRevision: number;
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
-  /** Tracks whether the program has read a shared value as raw bytes. */
+  /**
+   * Tracks whether the application has read the `value` property of a record whose bytes are shared
+   * with other watches. Such a read needs a private copy of the bytes.
+   */
   readonly #valueAccess: ValueReadTracker = { hasReadValue: false };
   readonly #toSharedRecord = (record: KeyRecord): StoredRecord =>
     lazilyCopiedRecord(record, this.#valueAccess);

@@ -3,8 +3,9 @@ import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { readUptimeOffsetMs } from "./lease.ts";
 
 /**
- * How many reads are remembered: enough for a mirror (a local copy of keys) that is 20 s behind. A
- * mirror that is further behind overestimates its staleness.
+ * How many linearizable reads are remembered. Mirrors (local copies of keys) compute their
+ * staleness from these reads. This many suffice for a mirror that is 20 s behind. A mirror that is
+ * further behind overestimates its staleness.
  */
 const READS_MAX = 32;
 
@@ -35,8 +36,9 @@ export class Confirmations {
   static readonly #BY_LINEAGE = new WeakMap<PinnedLineage, Confirmations>();
 
   /**
-   * The instance for a lineage: the cluster's history between two restores or recoveries. Reads
-   * from one lineage prove nothing about another.
+   * Returns the remembered reads for a lineage. A lineage is one unbroken history of the cluster,
+   * and each restore or recovery starts a new one. Revisions from different lineages cannot be
+   * compared.
    */
   static of(lineage: PinnedLineage): Confirmations {
     const confirmations = Confirmations.#BY_LINEAGE.get(lineage) ?? new Confirmations();

@@ -51,9 +51,9 @@ export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, Asy
   /** The store's revision when the list began. */
   readonly revision: number;
   /**
-   * The revision up to which the history has been compacted, or 0 if it has not been. A change from
-   * before this revision is listed only if its value was still current at this revision. Those
-   * changes are listed in key order.
+   * The revision up to which the history has been compacted, or 0 if nothing has been compacted. Of
+   * the changes before `compactRevision`, the stream lists only those whose value was still current
+   * at `compactRevision`. It lists them in key order.
    */
   readonly compactRevision: number;
   next(): Promise<IteratorResult<HistoryChange, undefined>>;
@@ -90,6 +90,7 @@ export function readHistory(
   return new HistoryReader(calls, selection, calls.limitsOf(passed));
 }
 
+/** The store's revision at `time`. Any node that knows the leader can answer (`need: "led"`). */
 export function revisionAt(
   calls: ClientCalls,
   time: Date,

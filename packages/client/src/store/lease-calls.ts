@@ -27,8 +27,8 @@ import { addAbortListener } from "../runtime/abort-listeners.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
- * If granting a lease takes this fraction of its TTL or more, the client renews the lease before it
- * returns it to the caller.
+ * If granting a lease takes at least this fraction of its TTL, the client renews the lease before
+ * the caller gets it.
  */
 const SLOW_GRANT_TTL_FRACTION = 1 / 2;
 
@@ -74,8 +74,9 @@ export class LeaseCalls {
   async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
     const requestedTtlMs = ttlArgument(ttlMs);
     // `PassedOptions` rejects an unknown option that looks like a misspelling of a known one. A
-    // caller may reuse a put's options here, and their `lease` would look like a misspelled
-    // `leaseId`. So list `leaseId` as known only if the caller passed it.
+    // caller may reuse the options of a `put` here. The option `lease` would then be rejected as a
+    // misspelling of `leaseId`. To avoid that, `leaseId` counts as known only if the caller passed
+    // it.
     const leaseIdOption = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
     const knownOptions = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
     const passed = new PassedOptions(options, knownOptions, GRANT_LEASE_RULES);
@@ -255,8 +256,9 @@ export function newLeaseId(random: () => number): LeaseId {
 }
 
 /**
- * The live leases of one client. Another program may revoke one at any time, and its next
- * keep-alive may be minutes away, so the leader is asked every second whether they still exist.
+ * The live leases of one client. Asks the leader every second whether they still exist. Another
+ * program may revoke a lease at any time, and the next keep-alive, which would reveal that, may be
+ * minutes away.
  */
 class HeldLeases {
   readonly #calls: ClientCalls;
@@ -331,8 +333,8 @@ class HeldLeases {
       );
       if (isOver) this.end(id, "was revoked or has expired");
     } catch {
-      // The check fails without a leader or valid credentials. The lease's own expiry timer covers
-      // that case.
+      // The check fails if there is no leader, or the credentials are invalid. Ignore that: the
+      // lease's own timer still ends it when it expires.
     } finally {
       this.#idsBeingChecked.delete(id);
     }

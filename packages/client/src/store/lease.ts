@@ -14,8 +14,8 @@ import type { OrDefault } from "../arguments/or-default.ts";
 /** The fraction of the TTL after which a keep-alive is sent. */
 const KEEP_ALIVE_FRACTION = 1 / 3;
 /**
- * Keep-alives that were denied access are retried at multiples of this time, so that all leases
- * retry together over one new connection.
+ * When a keep-alive is denied access, the time of its retry is rounded up to a multiple of this
+ * value. All leases then retry at the same moment, and share one new connection.
  */
 const DENIED_RETRY_STEP_MS = 500;
 /**
@@ -24,8 +24,8 @@ const DENIED_RETRY_STEP_MS = 500;
  */
 const DENIED_RETRY_FRACTION = 1 / 16;
 /**
- * The monotonic clock stops while the machine is suspended, but system uptime does not. If uptime
- * gets this much further ahead, the machine counts as having been suspended. The value exceeds a
+ * The shortest suspension of the machine that is detected. During a suspension, system uptime
+ * advances but the monotonic clock does not, so the gap between them grows. The value exceeds a
  * second because some systems report uptime in whole seconds.
  */
 export const SUSPENSION_MIN_MS = 1500;
@@ -79,7 +79,10 @@ export interface Lease extends AsyncDisposable {
 /** A request that reset a lease to its full TTL. */
 interface Renewal {
   readonly ttlMs: number;
-  /** When the request was sent, on this client's clock. The TTL started no earlier. */
+  /**
+   * When the request was sent, on this client's clock. The cluster cannot have restarted the TTL
+   * before this time.
+   */
   readonly sentAtMs: number;
   /** {@link readUptimeOffsetMs} at that time. */
   readonly uptimeOffsetMs: number;
@@ -189,8 +192,9 @@ export class ClientLease implements Lease, ClientResource {
     this.#uptimeOffsetMs = uptimeOffsetMs;
     this.#expiryTimer?.cancel();
     this.#expiryTimer = this.#startUnrefTimer(this.#expiresAtMs - this.#nowMs(), () => {
-      // If a keep-alive is in flight, read the sockets before expiring. After a blocked event loop,
-      // timers run first, although the reply may already have arrived.
+      // If a keep-alive is in flight, let the event loop read the sockets before expiring the
+      // lease. When the loop has been blocked, this timer fires first, even if the reply is already
+      // waiting in a socket.
       if (this.#isKeepAliveInFlight) {
         this.#expiryTimer = this.#calls.context.platform.stack.soon(() => this.#expire());
       } else this.#expire();
@@ -216,8 +220,9 @@ export class ClientLease implements Lease, ClientResource {
   }
 
   /**
-   * The delay counts from when the last renewal was sent, as the TTL does, because a busy program
-   * may read the reply late.
+   * Schedules the next keep-alive. Like the lease's expiry, its time is counted from when the last
+   * renewal was sent. Counting from the reply could be too late, because a busy program may be slow
+   * to read the reply.
    */
   #scheduleKeepAlive(sentAtMs: number): void {
     const delayMs = sentAtMs + this.ttlMs * KEEP_ALIVE_FRACTION - this.#nowMs();

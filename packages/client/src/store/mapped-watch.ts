@@ -1,6 +1,9 @@
 import type { Watch, WatchChange } from "./watch-options.ts";
 
-/** A watch whose changes are converted. A conversion that fails ends it with that error. */
+/**
+ * A watch that passes each change through a conversion function. If the function throws, the watch
+ * ends with that error.
+ */
 export class MappedWatch<Change> implements Watch<Change> {
   readonly opened: Promise<number>;
   readonly #watch: Watch;

@@ -31,7 +31,7 @@ export interface PutChoices {
   readonly lease?: LeaseReference | null;
   /** Keep the key's current lease. */
   readonly ignoreLease?: boolean;
-  /** Keep the key's current value. Pass an empty value. */
+  /** Keep the key's current value. The `value` argument must then be empty. */
   readonly ignoreValue?: boolean;
   /** Return the key's previous record. */
   readonly prevKv?: boolean;

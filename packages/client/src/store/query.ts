@@ -46,8 +46,9 @@ export async function queryApplication(
   const deadlineMs = platform.stack.nowMs() + waitMs;
   const remainingWaitMs = (): number => Math.max(0, Math.ceil(deadlineMs - platform.stack.nowMs()));
 
-  // Send the first request without a wait. If the address is wrong or the cluster is too old for
-  // queries, the call then fails within `timeoutMs`, not only after `waitMs`.
+  // The first request asks for an immediate reply. So if the address is wrong, or the cluster's
+  // version does not support queries, the call fails within `timeoutMs` instead of retrying for all
+  // of `waitMs`.
   const firstRequest = queryRequest(calls, bytes, readMode, () => 0);
   let { answer } = await calls.call(bytes.byteLength, limits, firstRequest);
   while (answer === null && remainingWaitMs() > 0) {
@@ -65,9 +66,10 @@ export async function queryApplication(
 }
 
 /**
- * Builds a query request. `allowedReplyDelayMs` returns how long the node may wait for an answer.
- * `minIndex` keeps the node from answering from an older state than this client has seen. A
- * linearizable query must go to a node that knows the leader, which `need: "led"` asks for.
+ * Builds a query request. `longPollMs` returns how long the node may wait for an answer.
+ * - `minIndex` is the highest applied index that this client has seen. The node must not answer
+ * from an older state.
+ * - `need: "led"` sends a linearizable query to a node that knows the leader.
  */
 function queryRequest(
   calls: ClientCalls,

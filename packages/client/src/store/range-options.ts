@@ -48,7 +48,7 @@ export interface SelectOptions extends RecordFilter {
 interface ReadOptions extends RequestOptions {
   /** Default `linearizable`. */
   readonly consistency?: ReadConsistency;
-  /** Makes the read stale, and limits its staleness to this many ms. */
+  /** Allows a stale read, of data that is at most this many ms out of date. */
   readonly maxStalenessMs?: number;
   /** Read only from this node (`host:port`). */
   readonly endpoint?: string;

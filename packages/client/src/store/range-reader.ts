@@ -19,8 +19,8 @@ import { rethrowToCaller } from "../runtime/caller-stack.ts";
  */
 export interface RecordStream extends AsyncIterableIterator<StoredRecord>, AsyncDisposable {
   /**
-   * The revision of the read, or 0 before the first record. A watch from the next revision misses
-   * nothing.
+   * The revision of the read, or 0 before the first record. To see every later change, start a
+   * watch at `revision + 1`.
    */
   readonly revision: number;
   next(): Promise<IteratorResult<StoredRecord, undefined>>;
@@ -37,7 +37,8 @@ export interface RangeReaderOptions {
 
 /**
  * A {@link RecordStream} that prefetches the next page while the program consumes the current one.
- * It fails if the cluster is rebuilt or restored during the read, which sets `lineage.endReason`.
+ * The read fails if the cluster is rebuilt or restored meanwhile. The client's record of the
+ * cluster's history, `lineage`, then has an `endReason`.
  */
 export class RangeReader extends CancellableIterator<StoredRecord> implements RecordStream {
   revision = 0;

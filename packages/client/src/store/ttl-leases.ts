@@ -21,8 +21,9 @@ const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
  */
 const TTL_MAX_MS = 8e12;
 /**
- * Keys that expire in the same time window share a lease, so a key outlives its TTL by at most one
- * window: 100 ms, or up to `WINDOW_FRACTION_OF_TTL` of the TTL.
+ * The minimum width of an expiry window. Keys that expire in the same window share a lease, so a
+ * key can outlive its TTL by the window's width. Keys with long TTLs get wider windows, up to
+ * `WINDOW_FRACTION_OF_TTL` of the TTL.
  */
 const WINDOW_MIN_MS = 100;
 const WINDOW_FRACTION_OF_TTL = 0.02;
@@ -32,6 +33,7 @@ const WRITE_ATTEMPTS_MAX = 3;
 /** Identifies the expiry window of a key that is put now. */
 interface WindowId {
   readonly ttlMs: number;
+  /** The window's key in the map of windows, made of its width and end time. */
   readonly name: string;
   readonly endMs: number;
 }
@@ -44,8 +46,8 @@ interface ExpiryWindow {
    */
   readonly uptimeOffsetMs: number;
   /**
-   * The grant of the shared lease, which expires at the end of the window. Null until a second key
-   * needs it.
+   * The request that grants the shared lease, which expires at the end of the window. The window's
+   * first key gets a private lease, so this is null until a second key arrives.
    */
   sharedGrant: Promise<LeaseId> | null;
   /** The result of `sharedGrant`, once it is known. */
@@ -90,9 +92,9 @@ export class TtlLeases {
 
   /**
    * Runs `write` with a lease for each of `ttlsMs`, and retries with new leases if the cluster
-   * refuses a lease. That can happen because of other keys on a shared lease, or because a lease
-   * expired while the write waited for a leader. The last attempt uses unshared leases, so no other
-   * key can make it fail.
+   * refuses a lease. A shared lease may be full, or hold a key that this user may not write. Any
+   * lease may expire while the write waits for a leader. The last attempt uses unshared leases, so
+   * other keys cannot make it fail.
    */
   async write<Result>(
     ttlsMs: readonly number[],
@@ -217,9 +219,9 @@ export class TtlLeases {
 }
 
 /**
- * Whether a write had no effect because its lease has ended, is full, or may not be used by this
- * user. The last happens if the lease has a key that the user may no longer write, or if the
- * credentials have changed. Retrying any other refusal with a new lease would only use up leases.
+ * Whether a write had no effect because its lease has ended, is full, or is denied to this user. A
+ * lease is denied if it holds a key that the user may no longer write, or if the credentials have
+ * changed. For any other refusal, a retry with a new lease would not help, and would waste a lease.
  */
 export function isLeaseRefused(error: unknown): boolean {
   if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;

@@ -18,8 +18,9 @@ export interface WatchOptions {
   /** Called with the node's revision each time that a node begins to serve the watch. */
   readonly onConnect?: (revision: number) => void;
   /**
-   * Called each time that the watch loses a node, or fails to use one. The watch then looks for
-   * another node. The error's code is `unreachable`, or an access error such as `unauthenticated`.
+   * Called each time that the watch loses its connection to a node, or fails to open on a node. The
+   * watch then looks for another node. The error's code is `unreachable`, or an access error such
+   * as `unauthenticated`.
    */
   readonly onDisconnect?: (error: RequestError) => void;
   /**
@@ -37,7 +38,8 @@ export interface KeyEvent {
   /** For a delete, only `key` and `modRevision` are set. The other fields are 0 or empty. */
   readonly kv: StoredRecord;
   /**
-   * The previous record, if it was requested, existed and has not been compacted. Otherwise null.
+   * The key's previous record. Null if `prevKv` was not requested, the key did not exist, or the
+   * record has been compacted.
    */
   readonly prevKv: StoredRecord | null;
 }
@@ -68,8 +70,8 @@ export interface WatchChange {
 export interface Watch<Change = WatchChange>
   extends AsyncIterableIterator<Change>, AsyncDisposable {
   /**
-   * Resolves with the watch's first revision once a node has opened it. No change is missed from
-   * then on. Rejects if the watch ends first.
+   * Resolves once a node has opened the watch, with the first revision that the watch covers. No
+   * change is missed from then on. Rejects if the watch ends before it opens.
    */
   readonly opened: Promise<number>;
   /** All changes up to this revision have been delivered. 0 until the watch is open. */

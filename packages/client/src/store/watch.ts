@@ -195,8 +195,8 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     const { nodes, search, platform } = this.#calls.context;
     this.#stopSearching = null;
     this.#startDeadline();
-    // After a failure, choose a node that has a leader: a node without one may be partitioned or
-    // removed.
+    // After a failure, choose a node that knows the leader (`need: "led"`). Any other node may be
+    // partitioned, or removed from the cluster.
     const watchedNodes = this.#shared.nodes;
     const preferred = this.#options.prefersLeader
       ? nodes.leader
@@ -302,8 +302,8 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   }
 
   /**
-   * Handles denied access. A watch that has opened before retries, because its credentials or
-   * permission may be restored.
+   * Handles an authentication or permission error. If the watch was opened successfully earlier, it
+   * retries, because its credentials or permission may be restored.
    */
   #onDenied(error: RequestError): void {
     const { context } = this.#calls;
@@ -418,10 +418,10 @@ export class Watches {
 
   /**
    * Opens a watch.
-   * @param preferredNode Locks pass `leader`, which has two effects. The watch prefers the leader,
-   * which applies a change before its followers do. And the watch ends at the first
-   * `permissionDenied`. Otherwise a client that can no longer read its lock key would keep waiting,
-   * because its lease renewals may still succeed.
+   * @param preferredNode The lock implementation passes `leader`. The watch then prefers the
+   * leader, which applies a change before its followers do. It also ends at the first
+   * `permissionDenied`, so that a client that may no longer read its lock key stops waiting for the
+   * lock. Lease renewals would not reveal the denial, because they may still succeed.
    * @throws RequestError `invalid` or `closed`.
    */
   watch(

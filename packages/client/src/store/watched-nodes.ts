@@ -8,16 +8,16 @@ import { Confirmations, readClock } from "./confirmations.ts";
 
 const PROBE_INTERVAL_MS = 2000;
 /**
- * Watches leave a node after it has sent neither events nor a successful probe reply for this many
- * probe intervals. One such interval is tolerated, because an election or a blocked event loop can
- * cause it.
+ * After this many silent probe intervals in a row, a node's watches move to another node. An
+ * interval is silent if the node sends neither events nor a successful probe reply. A single silent
+ * interval is tolerated, because an election or a blocked event loop can cause it.
  */
 const SILENT_INTERVALS_MAX = 2;
 /** Watches leave a lagging node only if it is at least this far behind another node. */
 const LAG_MIN_MS = 1000;
 /**
- * Comparing a node with the others takes two probe intervals: the first fetches their revisions,
- * and the second fetches the node's revision.
+ * Checking whether a node lags takes two probe intervals. The other nodes' revisions are fetched in
+ * the first, and the suspected node's revision in the second.
  */
 const COMPARISON_ROUNDS = 2;
 /** After a node has lagged, new watches prefer other nodes for this long. */
@@ -204,9 +204,9 @@ export class WatchedNodes {
   }
 
   /**
-   * Requests the node's status, and moves its watches if its revision is below one that another
-   * node reported earlier. A delayed status cannot cause a false alarm, because the node built it
-   * after that report.
+   * Requests the node's status, and moves its watches if the node is behind a revision that another
+   * node has already reported. A slow reply cannot cause a false alarm, because the status is
+   * requested after the other node's report.
    */
   #checkLag(endpoint: string, node: WatchedNode): LinkRequest {
     const other = this.#probes.findMostAdvancedOtherNode(endpoint, LAG_MIN_MS);

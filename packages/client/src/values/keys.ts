@@ -130,7 +130,10 @@ function isPlainObject(value: object): boolean {
   return prototype === Object.prototype || prototype === null;
 }
 
-/** One character per byte. Unlike UTF-8 text, it is unique for binary keys and sorts bytewise. */
+/**
+ * Converts bytes to a string with one character per byte. Unlike with UTF-8 decoding, different
+ * binary keys give different strings, and the strings sort in byte order.
+ */
 export function toLatin1({ buffer, byteOffset, byteLength }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
 }

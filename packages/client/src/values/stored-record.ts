@@ -21,8 +21,8 @@ export interface StoredRecord extends StoredValue, KeyRecord {
 }
 
 /**
- * V8 keeps byte arrays up to this size in its own heap, so copying them at once is cheaper than
- * copying them lazily.
+ * Values up to this size are copied eagerly. V8 allocates such small byte arrays in its own heap,
+ * so a copy costs less than setting up lazy copying.
  */
 const CHEAP_COPY_MAX_BYTES = 64;
 
@@ -47,7 +47,7 @@ class CopiedRecord implements StoredRecord {
   declare readonly modRevision: number;
   declare readonly version: number;
   declare readonly lease: LeaseId | null;
-  /** The value's bytes, shared with other records. Null once reading `value` has copied them. */
+  /** The value's bytes, shared with other records. Null once this record has its own copy. */
   #sharedValue: Uint8Array | null = null;
   #copiedValue: Uint8Array | null = null;
   readonly #readTracker: ValueReadTracker | null;
@@ -117,9 +117,9 @@ export function storedRecord(record: KeyRecord): StoredRecord {
 
 /**
  * Like {@link storedRecord}, for a record whose immutable value bytes are shared with other
- * records. `text` and `json` read the shared bytes, and only reading `value` copies them. Once the
- * program has read one `value`, later records are copied eagerly, because it will probably read
- * those too.
+ * records. `text` and `json` use the shared bytes. The bytes are copied only when the `value`
+ * property is accessed. An application that accesses `value` once will probably do so on every
+ * record, so later records are copied eagerly.
  */
 export function lazilyCopiedRecord(record: KeyRecord, readTracker: ValueReadTracker): StoredRecord {
   const isDeferred = !readTracker.hasReadValue && record.value.length > CHEAP_COPY_MAX_BYTES;

@@ -35,8 +35,8 @@ export interface ArchiveSource extends ArchiveLister {
 
 /**
  * One lineage in an archive: a cluster's history from one init, restore or recovery until the next.
- * A lineage's id is called its origin. Its folder holds full backups, log segments, and a `head`
- * object that records how far archiving has got.
+ * The id of that history is called its origin. The lineage's folder holds full backups, log
+ * segments, and an object named `head`, which records the archiver's progress.
  */
 export interface Lineage {
   readonly folder: string;
@@ -123,9 +123,9 @@ async function readLineage(
   const groups = await listGroups(source, folder);
   if (!hasHead && fullBackups.length === 0 && groups.length === 0) return null;
   const ends = [maxPoint(fullBackups), ...("what" in head ? [] : [head])];
-  // Log segments are stored in subfolders, called groups. The last group may not hold the newest
-  // entries: an archiver can stall, and create a group after its replacement has already stored
-  // later entries. So check the last three groups.
+  // Log segments are stored in subfolders, called groups. The newest entries may not be in the last
+  // group. That happens if one archiver stalls, another takes over and stores later entries, and
+  // the first then resumes and creates a group. So check the last three groups.
   for (const group of groups.slice(-3)) {
     ends.push(maxPoint(await listSegments(source, folder, group)));
   }

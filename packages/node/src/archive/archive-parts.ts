@@ -1,8 +1,9 @@
 /*
  * Reads and verifies the archived full backups and log segments of one lineage. A lineage is one
- * unbroken history of a cluster: each restore or recovery starts a new one. Its `head` object
- * records how far archiving has got.
- * Damage is returned as an `ArchiveProblem`, which the code recognizes by its `what` field.
+ * unbroken history of a cluster: each restore or recovery starts a new lineage. A lineage's `head`
+ * object records how far archiving has got.
+ * Damage is returned as an `ArchiveProblem`, not thrown. Only problems have a `what` field, so
+ * `"what" in result` tests for damage.
  */
 import type { LogIndex } from "@quorate/wire";
 import type {
@@ -99,10 +100,10 @@ export async function* readLog(
           source.get(segmentAfterGap.name),
           reachedIndex,
         );
-  // Find out why entries are missing. Use the header of the segment after them, or `head` if there
-  // is no such segment. Its `previousIndex` is the last index that had been archived before it was
-  // written. Missing entries up to that index were archived and then lost. Later ones were never
-  // archived.
+  // Find out why entries are missing. Look at the next object that the archiver wrote: the
+  // following segment, or else `head`. That object's `previousIndex` is the last index that the
+  // archive held at the time. Missing entries up to `previousIndex` were archived and then lost.
+  // Missing entries after it were never archived, which is reported as `isGap`.
   const nextHeader =
     nextSegment === null ? head : "what" in nextSegment ? nextSegment : nextSegment.header;
   const lastLostIndex =

@@ -56,9 +56,8 @@ export class ArchiveReplay {
   /** The time up to which the replayed users and permissions are known to be current. */
   #accessKnownUntilMs: number;
   /**
-   * The position at which the store last computed its state hash. The store does that at each
-   * `maintain` command. A later `maintain` command carries the leader's hash, so that the two
-   * hashes can be compared.
+   * The position of the last `maintain` command, at which the store hashed its state. That hash is
+   * verified only when a later `maintain` command brings the leader's hash for the same position.
    */
   #lastHashedPosition: ArchivePosition;
   /** The latest position at which the replayed state's hash matched the leader's. */
@@ -117,9 +116,10 @@ export class ArchiveReplay {
 
   /**
    * Applies entries until the store reaches `goal.revision`, or the next entry is later than
-   * `goal.timeMs`. Returns `end` if the log ends intact before the goal. Call it once.
-   * The caller may already have found the last entry at or before the goal's time, and pass its
-   * index as `earlierIndex`. Entries up to that index are applied whatever their timestamps.
+   * `goal.timeMs`. Returns `end` if the log is undamaged but ends before the goal. Call this method
+   * only once.
+   * `goal.earlierIndex`, if known, is the index of the last entry at or before the goal's time.
+   * Entries up to that index are applied whatever their timestamps.
    */
   async run(
     goal: ArchiveGoal & { readonly earlierIndex?: LogIndex },
@@ -177,10 +177,10 @@ export class ArchiveReplay {
 
   #apply({ entry, timeMs: atMs, isApproximate }: TimedEntry): void {
     const { store } = this;
-    // A command without a timestamp borrows an approximate time from the next timestamp in its
-    // archive segment, or from the segment header. That time depends on how the log was cut into
-    // segments, and the resulting backup should not. So keep the time of the previous entry
-    // instead, unless the store does not record timestamps yet.
+    // If a command has no timestamp, `atMs` is an estimate: the next timestamp in its archive
+    // segment, or the time in the segment header. Using that estimate would make the resulting
+    // backup depend on where the log was cut into segments. So keep the time of the previous entry
+    // instead, unless the store does not record timestamps yet (the `stamps` feature).
     const keepsPreviousTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
     const timeMs = keepsPreviousTime ? this.#lastApplied.timeMs : atMs;
     const { access, revision } = store;

@@ -1,10 +1,11 @@
 /*
- * Finds the log position in an archive that corresponds to a time. Like the store's history, it
- * uses the timestamps that leaders put on log entries. The times in object names are less reliable,
- * because they come from the clock of whichever node uploaded the object.
- * An archive has one lineage for each period between restores or recoveries of the cluster. A
- * lineage stores its log as segments. Consecutive segments form a group, which is identified by its
- * first log index. The lineage's `head` object records how far archiving has got.
+ * Finds the log position in an archive that corresponds to a time. The search uses the timestamps
+ * that leaders put on log entries, as the store's history does. The times in object names are less
+ * reliable, because they come from the clock of whichever node uploaded the object.
+ * An archive is divided into lineages. A lineage is one unbroken Raft log, and each restore or
+ * recovery of the cluster starts a new lineage. The log is stored as segments. Consecutive segments
+ * form a group, which is identified by its first log index. Each lineage also has a `head` object,
+ * which records the progress of archiving.
  */
 import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
 import type { Segment } from "@quorate/wire/backup";
@@ -91,7 +92,7 @@ export async function splitLogAtTime(
 
 /**
  * The latest time at which the archive is known to have held every change of the cluster. Returns 0
- * if the `head` object could not be read.
+ * if the `head` object could not be read, in which case `head.what` describes the problem.
  */
 export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): Promise<number> {
   const { head, folder } = lineage;
@@ -149,8 +150,8 @@ function splitSegmentAtTime(
   segment: Segment,
   timeMs: number,
 ): EntryRun[] {
-  // An entry without a stamp precedes `timeMs` if a full backup from before that time contains it,
-  // even if its segment was archived later.
+  // An entry without a timestamp may have been written long before its segment was archived. If a
+  // full backup taken by `timeMs` contains the entry, the entry cannot be later than `timeMs`.
   const earlierBackup = fullBackups.findLast(
     (backup) => backup.index <= segment.header.index && backup.timeMs <= timeMs,
   );

@@ -76,9 +76,9 @@ async function checkLineage(
   const isRetained = ({ index }: { readonly index: number }): boolean => index >= oldest.index;
   return {
     spans: spans.filter(isRetained).map(({ from, to }) => ({ from, to })),
-    // A gap is a run of entries that were never archived. A problem with `isGap` set counts as
-    // harmless. So keep that flag only if the replay got past the gap, by resuming from a later
-    // full backup.
+    // `isGap` marks entries that were never archived, and makes the problem count as harmless. A
+    // gap is harmless only if a later full backup let the replay continue past it, so clear the
+    // flag otherwise.
     problems: problems.filter(isRetained).map(({ name, what, index, isGap = false }) => ({
       name,
       what,

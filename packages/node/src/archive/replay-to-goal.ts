@@ -89,9 +89,9 @@ export async function replayTo(
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.lastGoodPosition;
     const problemOrGoal = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
-    // Accept a replay that hits damaged or missing entries exactly at the goal's time. The last
-    // intact entries may be changes to users or leases. Those do not raise the revision, so the
-    // operator can restore them only by asking for their time.
+    // Accept a replay that hits damaged or missing entries exactly at the goal's time, so that the
+    // operator can restore every intact entry. A revision as the goal is not enough for that: the
+    // last intact entries may change users or leases, which does not raise the revision.
     const isAtGoalTime = replay.isStateValid && goal.timeMs === timeMs;
     if (problemOrGoal === "goal" || isAtGoalTime) {
       const warnings = warningsFor(fullBackup, goal, [...failure.problems, ...bypassed]);
@@ -123,9 +123,9 @@ async function finishReplay(
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
   const { timeMs } = goal;
   if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
-  // Refuse a time after `untilMs`, up to which the archive is complete. The exception is
+  // The archive is complete only up to `untilMs`, so refuse a later time. The exception is
   // `reachedMs`, the highest timestamp replayed: asking for that time selects the end of the log.
-  // It can exceed `untilMs` if a clock was set back.
+  // `reachedMs` can exceed `untilMs` if a clock was set back.
   if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
     return outOfRangeRefusal(source, lineage, untilMs);
   }
@@ -143,9 +143,10 @@ async function finishReplay(
 }
 
 /**
- * Warns if the restored state may lack changes from before the goal's time. The replay stops at an
- * entry dated after the goal. If a clock was then set back, later entries could be dated before the
- * goal. That cannot be ruled out if the archive lacks some of them.
+ * Warns if the restored state may lack changes from before the goal's time. The replay stops at the
+ * first entry dated after the goal. If a clock was then set back, later entries could again be
+ * dated before the goal. If the archive lacks some of the later entries, this case cannot be ruled
+ * out.
  */
 async function clockSkewWarnings(
   source: ArchiveSource,
@@ -166,9 +167,9 @@ async function clockSkewWarnings(
 }
 
 /**
- * Whether the goal's time is after the archive's end as recorded in the head, although some entries
- * are dated after the goal. That happens if those entries changed no key, and the leader's clock
- * was then set back to before the goal.
+ * Whether the goal's time is later than the end time in the head, although some entries are dated
+ * after the goal. For example, the goal is 10:05, and an entry that changes no key is dated 10:10.
+ * The leader's clock is then set back, so the head says that the archive ends at 10:00.
  */
 function isAfterHead(
   head: Lineage["head"],
@@ -222,7 +223,7 @@ async function firstRestorablePointAfter(
     const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) continue;
     // With this goal, the replay applies no command. It only reads the first timestamp in the log
-    // after the backup, and corrects `replay.startMs` with it.
+    // after the backup, and uses that timestamp to correct `replay.backupTimeMs`.
     await replay.run({ timeMs: -Infinity });
     return { revision: fullBackup.revision, timeMs: replay.backupTimeMs };
   }

@@ -67,17 +67,18 @@ function fullBackupNames(lineages: readonly Lineage[]): string {
 }
 
 /**
- * Finds the lineage that contains the goal. If the goal is a time, `runs` divides that lineage's
- * log into stretches of entries written before or after that time.
+ * Finds the lineage that contains `goal`, the revision or time to restore. For a time, it also
+ * returns `runs`: the lineage's log, split into stretches that were written entirely before or
+ * entirely after that time.
  */
 async function chooseLineage(
   source: ArchiveSource,
   lineages: readonly Lineage[],
   goal: ArchiveGoal,
 ): Promise<{ lineage: Lineage; runs: EntryRun[] } | ArchiveRefusal> {
-  // A lineage is current if it has no successors. It is also current if its last write came after
-  // all its successors ended: it may be the production cluster, and the successors may have been
-  // mere trial restores.
+  // Find the lineages that may belong to the live cluster. Normally that is the lineage without
+  // successors. But a lineage that was still written to after all its successors ended also counts,
+  // because those successors may have been only trial restores.
   const currentLineages = lineages.filter((lineage) =>
     successorsOf(lineage, lineages).every(({ end }) => end.timeMs < lineage.end.timeMs),
   );
@@ -95,9 +96,9 @@ async function chooseLineage(
       !wantsNewestState(goal) && (runs.length > 1 || spanIncludesGoal(spanOf(lineage), goal)),
   );
   if (matching.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
-  // A lineage's span comes from the names of its archived objects, which give exact revisions but
-  // only approximate times. So if the goal time is outside every span, still try the current
-  // lineage.
+  // A lineage's span is the range of revisions and times that it can restore. The span is read from
+  // the names of archived objects, whose times are only approximate. So if the goal time is outside
+  // every span, still try the current lineage.
   const fallback = candidates.find(
     ({ lineage }) => lineage === currentLineages[0] && goal.revision === undefined,
   );
@@ -135,8 +136,8 @@ async function newestInOtherLineages(
         successorsOf(left, allLineages).length - successorsOf(right, allLineages).length,
     );
   for (const other of othersNewestFirst) {
-    // Replay as far as possible. The goal is unreachable, so the result is an error that reports
-    // the newest state reached.
+    // Ask for revision Infinity, to replay as far as possible. That always fails, but the error
+    // reports the newest state reached.
     const result = await replayTo(source, other, { revision: Infinity });
     if (result.kind === "broken" && result.newest !== null) return result.newest;
   }

@@ -16,11 +16,14 @@ export interface LogPositionOfTime {
 }
 
 /**
- * Finds the log position that separates all changes up to a restore's target time from all later
- * ones. `runs` divides the log into stretches of entries that are either all after that time
- * (`isLater`), or all at or before it. Normally there are at most two, but there are more if a
- * clock went back.
- * If several positions qualify, the last is returned, because the log may end or have a gap there.
+ * Finds the crossing: the log position that separates the changes up to a restore's target time
+ * from all later changes. If several positions qualify, the last is returned, because the log may
+ * end or have a gap there.
+ * @param lineage The archived history to search. Each restore or recovery of a cluster starts a new
+ * lineage.
+ * @param runs The log, divided into runs of consecutive entries. A run lies either wholly after the
+ * target time (`isLater`), or wholly at or before it. There are more than two runs only if a clock
+ * went back.
  */
 export async function findCrossing(
   source: ArchiveSource,
@@ -62,8 +65,8 @@ export async function findCrossing(
 }
 
 /**
- * The state after the entry at `index`, or the oldest archived state if `index` precedes that. Null
- * if it cannot be replayed.
+ * Replays the archive up to the entry at `index`, and returns the store's state. If the archive
+ * begins after `index`, returns the oldest archived state. Returns null if the replay fails.
  */
 async function stateAt(
   source: ArchiveSource,

@@ -115,7 +115,7 @@ export class Account implements PoolAccount {
     return !this.isClosed && this.#pool.fits(this, { use, bytes, isEssential });
   }
 
-  /** For work that cannot wait. Returns null if `bytes` were charged. */
+  /** Charges `bytes` now or refuses, for work that cannot wait. Returns null on success. */
   tryCharge(use: MemoryUse, bytes: number, isEssential = false): MemoryRefusal | null {
     const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
     const need = { use, bytes, isEssential: isEssential || isPrivileged };
@@ -146,9 +146,9 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * Borrows optional memory that only makes a client faster. `onMemoryNeeded` is called once other
-   * work needs the memory, and must then release it. Returns the function that releases it, or null
-   * if other work is waiting already.
+   * Borrows memory that makes a client faster but is not required. Returns a function that releases
+   * the memory, or null if other work is already waiting for memory. If other work needs the memory
+   * later, `onMemoryNeeded` is called and must release it.
    */
   borrow(bytes: number, onMemoryNeeded: () => void): (() => void) | null {
     const endLoan = this.#pool.lend(onMemoryNeeded);
@@ -211,9 +211,9 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * Refuses all waiting reservations and releases the account's memory. Memory with the use
-   * `pending` stays charged: it belongs to accepted requests, and each request releases its own.
-   * For any other use, `release` does nothing from now on.
+   * Refuses all waiting reservations and releases the account's memory. The exception is `pending`
+   * memory, which belongs to accepted requests: each of them still calls `release` when it ends.
+   * All other calls of `release` are ignored from now on.
    */
   close(): void {
     if (this.isClosed) return;

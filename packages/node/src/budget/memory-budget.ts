@@ -9,6 +9,7 @@ const MIB = 1024 * 1024;
 const UNAUTHENTICATED_MIN_BYTES = 8 * MIB;
 const UNAUTHENTICATED_MAX_BYTES = 32 * MIB;
 
+/** How many users `largestUsers` returns: those that hold the most memory. */
 export const LARGEST_USERS_COUNT = 5;
 
 export interface MemoryBudgetOptions {

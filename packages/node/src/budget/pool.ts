@@ -27,11 +27,11 @@ export interface User {
    * receives uploads updates this field; the pool only reads it.
    */
   uploadBytes: number;
-  /** The part of `otherUploadsBytes` whose clients send slowly, or have stopped. */
+  /** The part of `uploadBytes` whose clients send slowly, or have stopped. */
   slowUploadBytes: number;
 }
 
-/** The memory account of one connection, with only the members that the pool needs. */
+/** The memory account of one connection, with only the fields and methods that the pool needs. */
 export interface PoolAccount {
   readonly usage: Usage;
   readonly user: User;
@@ -144,14 +144,14 @@ export class Pool {
   }
 
   /**
-   * Frees memory for `need` by disconnecting stalled or much larger clients. Returns whether `need`
-   * fits now.
+   * Frees memory for `need` by disconnecting clients that are stalled, or that hold much more
+   * memory than the requester. Returns whether `need` fits now.
    */
   makeRoom(account: PoolAccount, need: MemoryNeed): boolean {
     this.#recallLoans();
-    // Each user's uploads in progress may hold only a limited amount of memory. Evict nobody for an
-    // upload that waits behind the same user's other uploads. Those will either finish soon, or be
-    // classed as slow and no longer block it (see `otherUploadBytes`).
+    // Each user's uploads in progress may hold only a limited amount of memory. Evict nobody if
+    // this upload is waiting for the same user's earlier uploads. Those will either finish soon or
+    // be classed as slow, and slow uploads do not block new ones (see `otherUploadBytes`).
     if ((otherUploadBytes(account.user, need) ?? 0) > 0) return false;
     if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
     this.#largestUserUsage = mostReclaimable(this.users.values())?.usage ?? this.#largestUserUsage;
@@ -228,7 +228,7 @@ export class Pool {
    */
   #findOversized(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
     // Evict nobody if enough memory will be freed when the pending requests finish. The exception
-    // is a user with little memory, who should not have to wait for that.
+    // is a requester whose user holds little memory: it should not have to wait for those requests.
     if (!this.#isSmallUser(requester, need) && this.fits(requester, need, this.usage.pending)) {
       return null;
     }
@@ -267,8 +267,8 @@ export class Pool {
           waiter.settle(true);
         } else {
           blockedUses.add(waiter.use);
-          // Try no more evictions in this pass: the remaining accounts hold more memory, so their
-          // searches would fail too.
+          // Try no more evictions in this pass. The remaining accounts hold more memory than this
+          // account, so they would find nobody to evict either.
           overdueCutoffMs = -Infinity;
         }
       }

@@ -91,11 +91,11 @@ export class PortClients {
 
 /**
  * Whether the memory budget can hold another connection of `owner`. A user with few connections may
- * use the budget's emergency reserve, because it needs a connection to renew leases or to delete
- * keys.
- * @param isForwarding True if a follower opens the connection to forward this user's requests. Such
- * a connection may carry the lease renewals of all the user's clients at that follower. So it may
- * use the reserve even if the user is a little over its share of the budget.
+ * use the budget's emergency reserve, because renewing leases and deleting keys both need a
+ * connection.
+ * @param isForwarding True if a follower opens the connection to forward this user's requests. All
+ * of the user's clients on that follower may renew their leases through this one connection. It
+ * therefore gets the reserve even if the user is a little over its share of the budget.
  */
 export function hasMemoryToConnect(
   budget: MemoryBudget,

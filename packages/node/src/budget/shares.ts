@@ -52,8 +52,8 @@ export class Usage {
   }
 
   /**
-   * The long-lived memory: connections, watches and waiters. Unlike a request's memory, it is not
-   * freed when work completes, but only when the client ends them.
+   * The memory of connections, watches and waiters. These last until the client ends them, whereas
+   * a request's memory is freed as soon as the request completes.
    */
   get longLivedBytes(): number {
     return this.connections + this.watches + this.waiters;
@@ -74,13 +74,14 @@ export interface MemoryRequest {
   readonly accountUsage: Usage;
   readonly userUsage: Usage;
   /**
-   * Whether the requesting user holds far less memory than the largest user, and so is not the
-   * cause of a shortage.
+   * Whether the requesting user holds far less memory than the user who holds the most. Such a user
+   * is not the cause of a shortage.
    */
   readonly userHoldsLittle: boolean;
   /**
-   * If this request is an upload (see {@link UPLOAD_FRACTION}), the bytes that the same user's
-   * other uploads hold. Otherwise null.
+   * For an upload (a large request that arrives in parts), the bytes held by the same user's other
+   * uploads in progress. Null for any other request. Also null if slow uploads hold most of those
+   * bytes, so that slow uploads do not block new ones.
    */
   readonly otherUploadsBytes: number | null;
 }
@@ -92,15 +93,16 @@ export interface MemoryRequest {
 export const CONNECTION_ALLOWANCE_BYTES: number = 8 * 1024;
 
 /**
- * The part of a pool that is reserved for essential requests (`Demand.isEssential`). Users that
- * hold little memory (`Demand.userHoldsLittle`) may use half of it for any request.
+ * The part of a pool that is reserved for essential requests (`MemoryRequest.isEssential`). Users
+ * that hold little memory (`MemoryRequest.userHoldsLittle`) may use half of this reserve for any
+ * request.
  */
 const ESSENTIAL_RESERVE_FRACTION = 1 / 16;
 
 /**
- * The fraction of a pool that one user's uploads in progress may hold. An upload is a large
- * request, as on HTTP/2, whose first bytes must be buffered before memory is granted for the rest.
- * So even a waiting upload uses memory, and this limit leaves room for that.
+ * The fraction of a pool that one user's uploads in progress may hold. The first bytes of an
+ * upload, such as a large HTTP/2 request, must be buffered while it waits to be granted memory for
+ * the rest. This limit leaves room for the buffers of those waiting uploads.
  */
 const UPLOAD_FRACTION = 1 / 6;
 
@@ -124,9 +126,9 @@ export function canGrant(demand: MemoryRequest, capacityBytes: number, freeBytes
   }
   const reserveBytes = ESSENTIAL_RESERVE_FRACTION * capacityBytes;
   if (demand.otherUploadsBytes === 0) {
-    // The user has no other upload in progress. The buffers of its waiting uploads raise the
-    // margin, and are freed only when those uploads are served. Leave them out of the margin, or
-    // else no upload might ever start.
+    // None of the user's other uploads is in progress, but some may be waiting with their first
+    // bytes buffered. Those bytes are freed only when an upload is served. Leave them out of the
+    // margin, or they could keep every upload from starting.
     const waivedBytes = (accountUsage.requests + userUsage.requests) / 4;
     if (freeBytes - bytes >= marginBytes - waivedBytes + reserveBytes) return true;
   } else if (
@@ -142,23 +144,24 @@ export function canGrant(demand: MemoryRequest, capacityBytes: number, freeBytes
 
 /**
  * Whether the user stays within its limit for long-lived memory: connections, watches and waiters.
- * Without this limit, they could leave no memory for the user's requests.
+ * Without this limit, long-lived memory could leave no room for the user's requests.
  */
 function fitsLongLivedLimit(
   { use, bytes, accountUsage, userUsage }: MemoryRequest,
   capacityBytes: number,
 ): boolean {
-  // The limit is normally half of the pool. For `connections` it is 5/8, so that a user at the
-  // limit can still connect. Lease keep-alive streams also count as `connections`, so a single
-  // connection that already holds over a quarter of the pool does not get the higher limit.
+  // The limit is normally half of the pool. For `connections` it is 5/8, so that a user who has
+  // reached half can still connect. Lease keep-alive streams also count as `connections`, so one
+  // connection could use up that extra room. To prevent this, a connection that holds over a
+  // quarter of the pool gets only the normal limit.
   const share =
     use === "connections" && accountUsage.longLivedBytes <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
   return userUsage.longLivedBytes + bytes <= share * capacityBytes;
 }
 
 /**
- * The most memory that one request can get by waiting until only long-lived memory remains in use.
- * The formula is the margin rule of {@link canGrant}, solved for `bytes`.
+ * The most memory that one request could be granted once all short-lived memory has been freed. The
+ * formula is the margin rule of {@link canGrant}, solved for `bytes`.
  */
 export function maxAttainableBytes(
   capacityBytes: number,

@@ -99,7 +99,10 @@ function collectFaults(overrides: RawSettings, fileSettings: RawSettings): reado
   }
 }
 
-/** The settings in a file. If it cannot be read, they are empty and `fault` gives the reason. */
+/**
+ * The result of reading a configuration file. If the file cannot be read, `settings` is empty and
+ * `fault` gives the reason.
+ */
 interface ConfigFileResult {
   readonly settings: RawSettings;
   readonly fault: ConfigFault | null;

@@ -5,7 +5,7 @@ import type { NodeConfig } from "./node-config.ts";
 import { SETTINGS } from "./settings.ts";
 import type { SettingValues } from "./settings.ts";
 
-/** The settings that a node can derive from `initial-cluster`, as it does with `auto-join`. */
+/** With `auto-join`, a node derives these settings from `initial-cluster` unless they are given. */
 const DERIVED: ReadonlySet<string> = new Set(["name", "listen", "advertise"]);
 
 /**

@@ -6,9 +6,9 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PREFIX = "QUORATED_";
 /**
- * The variable for `--hold-upgrades`. It starts with `QUORATE_`, without the D, so that it can stay
- * set for a node that runs release 0.2.0. That release lacks the setting, and refuses to start with
- * an unknown `QUORATED_` variable.
+ * The variable for `--hold-upgrades`. Its prefix is deliberately `QUORATE_` instead of `QUORATED_`,
+ * so that the variable can stay set for a node that runs release 0.2.0. That release lacks the
+ * setting, and refuses to start if it sees an unknown `QUORATED_` variable.
  */
 const HOLD_UPGRADES_VARIABLE = "QUORATE_HOLD_UPGRADES";
 const BOOLEAN_BY_TEXT = new Map([

@@ -14,8 +14,8 @@ const CLIENT_BUDGET_BASE_BYTES = 32 * MIB;
 const CLIENT_BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 
 /**
- * The sizing rule holds only if keys with their values average at least this size, because each key
- * also has a fixed memory overhead.
+ * The smallest average size of a key-value pair for which the sizing rule holds. With smaller
+ * pairs, the fixed memory overhead per key takes too large a share.
  */
 const MIN_AVERAGE_KEY_VALUE_BYTES = 256;
 
@@ -31,7 +31,7 @@ const MEMORY_MIN_BYTES = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_QUOTA_BYTE * QUOTA
 /** The limit of this process's cgroup (v1 or v2), or Infinity. */
 export function memoryLimitBytes(): number {
   const bytes = process.constrainedMemory();
-  // Without a limit it is 0, or the largest number that the kernel has.
+  // If there is no limit, Node.js reports either 0 or a huge number that is not a safe integer.
   return bytes > 0 && Number.isSafeInteger(bytes) ? bytes : Infinity;
 }
 
@@ -48,9 +48,9 @@ export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes
     DEFAULT_STORE_LIMITS.maxBytes,
     Math.max(QUOTA_MIN_BYTES, largestFittingQuotaBytes),
   );
-  // Each key counts as at least `keyMinBytes` on average, so the quota also limits the number of
-  // keys. If the memory could hold more than the highest default quota, lower `keyMinBytes` to
-  // allow more keys.
+  // The store is charged at least `keyCount * keyMinBytes` against the quota, which limits the
+  // number of keys. On a machine with plenty of memory, `maxBytes` was capped above, so some memory
+  // is spare. Lower `keyMinBytes` in proportion, so that the spare memory can hold more keys.
   const keyMinBytes = Math.ceil(
     (MIN_AVERAGE_KEY_VALUE_BYTES * maxBytes) / Math.max(maxBytes, largestFittingQuotaBytes),
   );
@@ -58,10 +58,10 @@ export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes
 }
 
 /**
- * The client budget: how much memory a node may use for its clients. It starts at a base plus a
- * quarter of the quota, which the sizing rule already allows for. If the limit is higher than the
- * rule requires, half of the surplus is added. The other half is left for freed buffers that await
- * garbage collection.
+ * The client budget: how much memory a node may use for its clients. The minimum is
+ * `CLIENT_BUDGET_BASE_BYTES` plus a quarter of the quota. The sizing rule already includes that
+ * much. If the memory limit is higher than the rule requires, half of the surplus is added. The
+ * other half is left for freed buffers that await garbage collection.
  */
 export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
   const spareBytes =

@@ -85,7 +85,10 @@ function parseValues(raw: RawSettings, faults: ConfigFault[]): Values {
   return values.slow === true ? { heartbeatIntervalMs, electionTimeoutMs, ...values } : values;
 }
 
-/** Requires broadcastTime << electionTimeout (Raft §5.6), and whole numbers of ticks. */
+/**
+ * Checks that the heartbeat interval is at most a third of the election timeout (Raft §5.6), and
+ * that both are whole numbers of ticks.
+ */
 function timingFaults(values: Values): ConfigFault[] {
   const config = withDefaults(values);
   const {
@@ -167,9 +170,9 @@ const NESTED_OBJECT_CHECKS: [string, Check][] = [
 
 /**
  * The check for each field of a `NodeConfig`, in the order in which `buildNodeConfig` creates the
- * fields. The nested objects `storeLimits` and `security` are each checked as a whole, by
- * `NESTED_OBJECT_CHECKS`. Every setting in `storeLimits` adds those same two entries, and the map
- * keeps one copy of each.
+ * fields. The nested objects `storeLimits` and `security` are each checked as a whole. To put their
+ * checks at the right position, each setting of the `storeLimits` group is replaced by
+ * `NESTED_OBJECT_CHECKS`. The map drops the resulting duplicates.
  */
 const FIELD_CHECKS = new Map(
   Object.values(SETTINGS).flatMap(({ field, group, presence, check, default: value }) => {

@@ -11,7 +11,7 @@ export type TlsSource =
       /** Host names and IP addresses for the certificate, besides the advertised host. */
       readonly names: readonly string[];
     }
-  /** From the operator's own CA. */
+  /** A certificate issued by the operator's own CA. */
   | {
       readonly kind: "external";
       readonly cert: string;
@@ -24,8 +24,8 @@ export type TlsSource =
 export interface SecurityConfig {
   readonly source: TlsSource;
   /**
-   * The setting `secure`: TLS and authentication are required, regardless of the cluster's
-   * replicated security state.
+   * The value of the `secure` setting. If true, this node requires TLS and authentication even if
+   * they are turned off in the cluster's replicated settings.
    */
   readonly isSecure: boolean;
 }

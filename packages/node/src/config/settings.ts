@@ -23,8 +23,8 @@ import type { LogLevel, ValueType } from "./value-types.ts";
 /** The complete configuration of one node. Durations are in milliseconds. */
 export interface NodeConfig extends EtcdConfig {
   /**
-   * The node's name. With `autoJoin`, it is empty if the settings do not determine it, and the node
-   * discovers it at startup. The same applies to `listenAddress` and `advertiseAddress`.
+   * The node's name. With `autoJoin`, this may be an empty string, and the node then works out its
+   * name at startup. The same applies to `listenAddress` and `advertiseAddress`.
    */
   readonly nodeId: NodeId;
   /** An absolute path. */
@@ -50,9 +50,9 @@ export interface NodeConfig extends EtcdConfig {
    */
   readonly autoJoin?: boolean;
   /**
-   * When a member loses its data and restarts empty under the same name, it replaces its old
-   * membership automatically. This is how long the old member must have been silent first. A value
-   * of 0 disables the replacement. Default: 30 seconds.
+   * How long a member that lost its data must be silent before it is replaced automatically. The
+   * replacement is the node that restarted under the same name with an empty data directory. A
+   * value of 0 disables automatic replacement. Default: 30 seconds.
    */
   readonly autoReplaceMs?: number;
   /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
@@ -69,7 +69,8 @@ export interface NodeConfig extends EtcdConfig {
   readonly tickIntervalMs: number;
   readonly heartbeatIntervalMs: number;
   /**
-   * Minimum election timeout, at least 3 heartbeats. Each timeout is random in [this, 2 x this).
+   * The minimum election timeout, which must be at least 3 heartbeat intervals. Each actual timeout
+   * is chosen at random between this value and twice this value.
    */
   readonly electionTimeoutMs: number;
   /**
@@ -84,9 +85,9 @@ export interface NodeConfig extends EtcdConfig {
    */
   readonly plainElections?: boolean;
   /**
-   * The leader serves reads without contacting a quorum for a while after it last heard from one
-   * (Diss. §6.4.1). All members must use the same value. Reads stay linearizable only if no
-   * member's clock runs more than 10% faster than another's, and no machine is suspended.
+   * After hearing from a quorum, the leader serves reads on its own for a short time, called its
+   * lease (Diss. §6.4.1). All members must agree on this setting. Reads stay linearizable only if
+   * no member's clock runs more than 10% faster than another's, and no machine is suspended.
    */
   readonly leaseReads: boolean;
   /** Bytes of applied entries that trigger a snapshot (Raft §7). */
@@ -145,11 +146,12 @@ interface SettingSpec<T> extends ValueType<T> {
   /** The nested object of `NodeConfig` that holds the field. Absent for a top-level field. */
   readonly group?: NestedConfigKey;
   /**
-   * Whether the field is always present in a `NodeConfig`.
-   * - `filled`: `parseNodeConfig` sets the field even if the user did not give the setting.
-   * - `required`: like `filled`, and a program that builds a `NodeConfig` by hand must set it too.
-   * Leave this unset for a new setting, because the configurations of existing programs lack its
-   * field.
+   * Whether the field is always present in a `NodeConfig`. Leave this unset when adding a setting,
+   * because existing programs build configurations without the new field.
+   * - Unset: the field is present only if the user gave the setting.
+   * - `filled`: `parseNodeConfig` always sets the field.
+   * - `required`: `parseNodeConfig` always sets the field, and so must a program that builds a
+   * `NodeConfig` by hand.
    */
   readonly presence?: "filled" | "required";
 }

@@ -130,8 +130,8 @@ export const FILE: ValueType<string> = {
 };
 
 /**
- * The path of a PEM file. A user may pass the file's contents by mistake. They can include a
- * private key, so the error does not quote the value.
+ * The path of a PEM file. A user may pass the file's contents by mistake. The error does not quote
+ * the value, because those contents can include a private key.
  */
 export const PEM_FILE: ValueType<string> = {
   ...FILE,

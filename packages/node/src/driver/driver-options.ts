@@ -12,7 +12,7 @@ export type CreateCore = (...args: ConstructorParameters<typeof RaftCore>) => Ra
 
 export interface RaftDriverOptions<Result> {
   readonly config: RaftConfig;
-  /** Duration of one tick of `config`. */
+  /** The duration of one tick. The timeouts in `config` are given in ticks. */
   readonly tickIntervalMs: number;
   /**
    * The code that creates the driver also opens and closes the storage, and terminates the process
@@ -27,7 +27,7 @@ export interface RaftDriverOptions<Result> {
   readonly stateMachine: StateMachine<Result>;
   /** Whether the state machine has already loaded the stored snapshot. Default: false. */
   readonly isRestored?: boolean;
-  /** Opened with `storage`. */
+  /** The snapshot files. They are opened together with `storage`. */
   readonly snapshots: SnapshotStore;
   /**
    * Checks whether there is room on disk for a snapshot. If absent, every snapshot is assumed to

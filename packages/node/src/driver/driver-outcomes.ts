@@ -119,8 +119,8 @@ export interface DriverObserver<Result = unknown> {
   /** The snapshot from `from` failed verification, and will be sent again. */
   onSnapshotDamaged?(from: NodeId, name: SnapshotName): void;
   /**
-   * A snapshot failed verification, so the log was not compacted. `failure` is a clause that says
-   * why.
+   * A snapshot failed verification, so the log was not compacted. `failure` is the reason, worded
+   * for use inside a longer message.
    */
   onSnapshotRejected?(name: SnapshotName, failure: string): void;
   onPeerConnected?(peer: NodeId): void;

@@ -20,7 +20,10 @@ export interface DriverSnapshotsOptions {
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
   readonly random: Random;
-  /** Bytes of applied entries that trigger a snapshot. A large state raises this threshold. */
+  /**
+   * A snapshot is due once this many bytes of entries have been applied. The threshold is higher if
+   * the state machine is large.
+   */
   readonly triggerLogBytes: number;
   readonly sendBytesPerSecond: number;
   readonly chunkMaxBytes: number;
@@ -62,12 +65,12 @@ export class DriverSnapshots {
    */
   #pendingInstall: SnapshotPoint | null = null;
   /**
-   * Why the latest snapshot failed its check. For a snapshot from the leader, this is cleared once
-   * the commit index reaches `clearAtIndex`.
+   * Why the latest snapshot failed verification. If that snapshot came from the leader, it is no
+   * longer needed once the commit index reaches `clearAtIndex`, and the failure is then cleared.
    */
   #lastRejection: { readonly failure: string; readonly clearAtIndex: LogIndex } | null = null;
 
-  /** `storedPoint`: the snapshot that the recovered log follows. */
+  /** `storedPoint` is the last index and term of the snapshot that is on disk at startup. */
   constructor(options: DriverSnapshotsOptions, storedPoint: SnapshotPoint) {
     const { nodeId, core, store, clock, observer } = options;
     this.#options = options;
@@ -141,10 +144,10 @@ export class DriverSnapshots {
   }
 
   /**
-   * Whether the log may grow no further for now. While a snapshot is being written, the log may
-   * grow only by `allowedSoFarBytes`. That allowance rises as the snapshot progresses. A further
-   * `LOG_RESERVE_BYTES` is kept for clients that write little. The log is full when both are used
-   * up.
+   * Whether the log must stop growing until the snapshot being written has made more progress.
+   * During a snapshot, the log may grow by `allowedSoFarBytes`, which rises as more of the snapshot
+   * is written. Low-volume clients may exceed that allowance by `LOG_RESERVE_BYTES`. The log is
+   * full when that reserve is used up too.
    */
   get isLogFull(): boolean {
     const growth = this.logGrowth;
@@ -192,7 +195,7 @@ export class DriverSnapshots {
     if (this.#pendingInstall?.lastIncludedIndex === point.lastIncludedIndex) this.#install(point);
   }
 
-  /** Nothing listens at the address of `peer`. */
+  /** Call when nothing is listening at the address of `peer`. */
   peerDown(peer: NodeId): void {
     this.#sender.peerDown(peer);
   }
@@ -240,7 +243,10 @@ export class DriverSnapshots {
     this.#taker.retake({ index, term });
   }
 
-  /** Starts nothing new. A partly received snapshot is kept for the next start. */
+  /**
+   * Stops taking, sending and loading snapshots. A partly received snapshot is kept for the node's
+   * next start.
+   */
   stop(): void {
     this.#taker.stop();
     this.#sender.stop();

@@ -21,9 +21,9 @@ export interface EntryApplierOptions<Result> {
 const NO_ENTRIES: readonly LogEntry[] = [];
 
 /**
- * Applies committed entries to the state machine, and resolves the requests that wait for them. A
- * turn is one event loop iteration. Even a small entry can be expensive, so the applier stops when
- * the turn's work budget is spent, and keeps the remaining entries as its backlog.
+ * Applies committed entries to the state machine, and resolves the requests that wait for them.
+ * Even a small entry can be expensive, so each turn (event loop iteration) has a work budget. When
+ * that is spent, the applier stops, and keeps the remaining entries as its backlog.
  */
 export class EntryApplier<Result> {
   /** While true, committed entries are added to the backlog without being applied. */

@@ -14,11 +14,11 @@ interface SentRound {
 }
 
 /**
- * The period in which a leader may serve reads without a round trip (Diss. §6.4.1). A heartbeat
- * round that a quorum has acknowledged proves that those voters heard from this leader after the
- * round began, and they vote for no other node for an election timeout after that. The lease is
- * measured from before the round was sent, on this node's clock, which keeps running while the
- * machine is suspended. It assumes that no member's clock runs more than 10 % faster than
+ * The period in which a leader may serve reads without a round trip (Diss. §6.4.1). A voter that
+ * receives a heartbeat votes for no other node for one election timeout. So once a quorum has
+ * acknowledged a round of heartbeats, no other leader can be elected for that long. The lease
+ * starts at a time taken before the round was sent. It uses this node's clock, which keeps running
+ * while the machine is suspended. It assumes that no member's clock runs more than 10 % faster than
  * another's.
  */
 export class LeaderLease {

@@ -172,9 +172,9 @@ export class RaftDriver<Result> {
 
   /**
    * Stops the ticks, ignores further messages, and resolves all pending requests with `stopping`.
-   * The promise resolves once the batch in flight, if any, is durable and the last batch has been
-   * submitted, or once `isStuck` reports that the disk accepts no writes. Transport and storage may
-   * then be closed.
+   * It then waits for any disk write in flight, and submits a final write with the commit index.
+   * The promise resolves after that, or as soon as `isStuck` reports that the disk accepts no
+   * writes. Transport and storage may then be closed.
    */
   stop(isStuck: () => boolean = () => false): Promise<void> {
     if (this.#stopPromise !== null) return this.#stopPromise;
@@ -241,10 +241,10 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Calls `propose` once, after all input of this event loop iteration has been received, so that
-   * its proposals share that iteration's socket and disk writes. If earlier entries are still in
-   * flight, the call is delayed until they are locally durable or committed, but at most until the
-   * next tick (decision 0011).
+   * Schedules one call of the callback `propose`, for when all input of this event loop iteration
+   * has been received. The callback's proposals then share that iteration's socket and disk writes.
+   * If earlier entries are still in flight, the call is delayed until they are locally durable or
+   * committed, but at most until the next tick (decision 0011).
    */
   beforeNextBatch(propose: () => void): void {
     this.#queuedProposers.push(propose);
@@ -311,7 +311,8 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Transfers leadership to `target`, or if null to the most up-to-date voter. Calls `done` once.
+   * Transfers leadership to `target`. A null target selects the most up-to-date voter. Calls `done`
+   * once.
    */
   transferLeadership(target: NodeId | null, done: (outcome: TransferOutcome) => void): void {
     const { leaderId, currentTerm } = this.#core.view();
@@ -424,7 +425,10 @@ export class RaftDriver<Result> {
     return this.#core.bytesAfter(index);
   }
 
-  /** The term at `index`, which may be the snapshot's last; null if it is not known. */
+  /**
+   * The term at `index`, or null if it is not known. Also works for the snapshot's last included
+   * index.
+   */
   termAt(index: LogIndex): number | null {
     return this.#core.termAt(index);
   }
@@ -493,8 +497,8 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Delivers the ticks that were skipped while idle. Call before each input to the core. The step
-   * that follows decides how many ticks to skip next.
+   * Delivers the ticks that were skipped while idle. Call before each input to the core. Skipping
+   * may resume after the next `#step`.
    */
   #catchUpSkippedTicks(): void {
     if (this.#ticks.wake()) this.#scheduleStep();

@@ -15,15 +15,15 @@ interface Dependencies {
 /**
  * Computes an upper bound on the age of a node's state, for stale reads.
  *
- * A message from the leader carries the leader's commit index, so the state is as fresh as that
- * message once the index is applied. The leader may have been replaced without knowing it, but it
- * steps down if no majority has replied for an election timeout (check-quorum, Diss. §6.2). The
- * state therefore includes every write acknowledged at least an election timeout before the
- * message. The message's transit time adds to this, but is small in comparison.
+ * A message from the leader carries the leader's commit index. Once this node has applied that
+ * index, its state is as fresh as the message. The leader may have been replaced without knowing
+ * it, but it steps down if no majority has replied for an election timeout (check-quorum, Diss.
+ * §6.2). So the bound is the time since the message arrived, plus one election timeout. The
+ * message's transit time is small in comparison, and is ignored.
  *
- * This does not hold after a stall of the process or the machine, or after a partition heals: the
- * first messages to be read were sent long ago, and the leader may have changed since. The state
- * then keeps ageing until a linearizable read proves it fresh.
+ * That bound does not hold after a stall of the process or the machine, or after a partition heals.
+ * The first messages that are then read were sent long ago, and the leader may have changed since.
+ * So the reported age keeps growing until a linearizable read proves the state fresh.
  */
 export class ReadFreshness {
   readonly #node: Dependencies;
@@ -34,8 +34,8 @@ export class ReadFreshness {
   /** When the last message from the leader arrived. */
   #leaderContactMs: number | null = null;
   /**
-   * Set from a stall until a linearizable read succeeds. `sinceMs` is the last moment before the
-   * stall, and `detectedMs` is when it was detected.
+   * Set when a stall is detected, and cleared when a linearizable read succeeds. `sinceMs` is the
+   * last moment before the stall.
    */
   #stall: { readonly sinceMs: number; readonly detectedMs: number } | null = null;
   #readIndexRequestedMs: number | null = null;

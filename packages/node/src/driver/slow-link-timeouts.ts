@@ -33,8 +33,8 @@ export class SlowLinkTimeouts {
   }
 
   /**
-   * Call before each tick. Tells the core which silent peers are only delayed by a congested link,
-   * and tracks any leadership transfer. `view` may be a few ticks old.
+   * Call before each tick. Tells the core which peers may be silent merely because their link is
+   * congested, and tracks any leadership transfer. `view` may be a few ticks old.
    */
   beforeTick(view: RaftView): void {
     for (const peer of this.#findSilentPeers(view)) {
@@ -72,7 +72,10 @@ export class SlowLinkTimeouts {
     return true;
   }
 
-  /** The peers that this node depends on and has not heard from for half an election timeout. */
+  /**
+   * The peers that have been silent for half an election timeout. A leader checks all its peers,
+   * and a follower checks only its leader.
+   */
   #findSilentPeers(view: RaftView): NodeId[] {
     const isOverdue = (silentTicks: number): boolean => 2 * silentTicks >= this.#electionTicks;
     if (view.role === "leader") {

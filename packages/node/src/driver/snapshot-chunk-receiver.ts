@@ -163,8 +163,8 @@ export class SnapshotChunkReceiver {
       this.#incoming = null;
       incoming.hasEnded = true;
       if (!isValid) {
-        // Send no reply, so that the leader learns of the failure only when it retransmits. A reply
-        // would make it resend the snapshot without a pause.
+        // Send no reply, because the leader would react by resending the whole snapshot at once.
+        // Instead, the leader learns of the failure later, when it retransmits a chunk.
         if (check.failure === null) this.#options.onDamaged(latestChunk.from, file.name);
         else this.#options.onRejected(latestChunk.from, file.name, check.failure);
       } else if (this.#options.onReceived(latestChunk)) {

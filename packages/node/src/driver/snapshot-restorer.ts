@@ -51,7 +51,8 @@ export class SnapshotRestorer {
   }
 
   /**
-   * Loads the stored snapshot, which ends at `index`. `done` is called once reads see its state.
+   * Loads the stored snapshot, which ends at `index`. `done` is called once the restored state is
+   * visible to readers.
    */
   start(index: LogIndex, chunkBytes: number, done: RestoreJob["done"]): void {
     assert(this.#job === null, "a snapshot is already being restored");
@@ -138,7 +139,10 @@ export class SnapshotRestorer {
   }
 }
 
-/** Reads a snapshot on demand. Each chunk is valid until the next. */
+/**
+ * Reads a snapshot chunk by chunk. The chunks share one buffer, so each is valid only until the
+ * next is requested.
+ */
 export async function* readSnapshotChunks(
   reader: SnapshotReader,
   onRead?: (bytes: number) => void,

@@ -27,7 +27,7 @@ export interface SnapshotSenderOptions {
 interface SnapshotRecipient {
   readonly term: Term;
   readonly snapshotBytes: number;
-  /** The leader's last index when the follower had received the snapshot. */
+  /** The leader's last log index at the moment when the snapshot transfer finished. */
   readonly catchUpIndex: LogIndex;
   /**
    * Whether the follower's process has exited since it received the snapshot. If so, a lack of
@@ -50,9 +50,10 @@ export class SnapshotSender {
   /** Followers that need a snapshot that is not durable yet. */
   readonly #waitingPeers = new Set<NodeId>();
   /**
-   * Followers that have received a snapshot. A follower acknowledges the snapshot, and maybe later
-   * entries, before it has loaded it, and never reports when loading is done. So it stays in this
-   * map for the rest of the term, and delays log compaction while it lags.
+   * Followers that have received a snapshot. A follower may still be loading the snapshot after it
+   * has acknowledged the snapshot and even later entries. It never reports when loading is done. So
+   * the follower stays in this map for the rest of the term, and log compaction is delayed while
+   * the follower lags.
    */
   readonly #recipients = new Map<NodeId, SnapshotRecipient>();
   #view: RaftView | null = null;
@@ -111,7 +112,7 @@ export class SnapshotSender {
     return new Map([...this.#transfers].map(([id, transfer]) => [id, transfer.progress]));
   }
 
-  /** `peer` needs a snapshot. `view` must be a leader's. */
+  /** Starts or restarts sending a snapshot to `peer`. Call it only while this node is the leader. */
   request(peer: NodeId, view: RaftView): void {
     const current = this.#transfers.get(peer);
     if (current !== undefined && this.#isWorthContinuing(current, view)) {
@@ -146,7 +147,8 @@ export class SnapshotSender {
 
   /**
    * Ends the transfers that `view` shows to be over: the follower has the snapshot, or this node is
-   * no longer the leader. Obsolete transfers restart with the latest snapshot.
+   * no longer the leader. A transfer that is no longer worth continuing restarts with the latest
+   * snapshot.
    */
   observe(view: RaftView): void {
     this.#view = view;
@@ -173,8 +175,8 @@ export class SnapshotSender {
         }
       }
     }
-    // Transfers get bandwidth in the order in which they start. The oldest already had priority and
-    // still became obsolete, so restart it last to give the others a turn.
+    // Transfers get bandwidth in the order in which they start. The oldest transfer had priority
+    // and still has to start over. So restart it last, to give the others a turn.
     const [oldestPeer, ...newerPeers] = peersToRestart;
     for (const peer of newerPeers) this.request(peer, view);
     if (oldestPeer !== undefined) this.request(oldestPeer, view);
@@ -205,8 +207,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Whether the transfer is worth continuing: the log still continues from its snapshot, and either
-   * the follower has not rejected that snapshot or there is no newer one.
+   * Whether the transfer is worth continuing. The log must still have all the entries that follow
+   * the transfer's snapshot. If the follower has rejected that snapshot, the transfer continues
+   * only while there is no newer snapshot.
    */
   #isWorthContinuing(
     { term, lastIncludedIndex, wasRejected }: SnapshotTransfer,
@@ -294,7 +297,10 @@ function isResponsive(view: RaftView, peer: NodeId): boolean {
   return view.peers.some(({ id, recentlyActive }) => id === peer && recentlyActive);
 }
 
-/** Whether the log continues from `lastIncludedIndex`. False for 0, which means no snapshot. */
+/**
+ * Whether the log still has every entry after `lastIncludedIndex`. False for 0, which means no
+ * snapshot.
+ */
 function logContinuesFrom(lastIncludedIndex: number, view: RaftView): boolean {
   return lastIncludedIndex > 0 && lastIncludedIndex + 1 >= view.firstLogIndex;
 }

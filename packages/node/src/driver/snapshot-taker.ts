@@ -8,7 +8,10 @@ import type { SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
 import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 
-/** Default for the bytes of applied entries that trigger a snapshot. */
+/**
+ * The default snapshot threshold: a snapshot is due once this many bytes of entries have been
+ * applied since the last one.
+ */
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
 
 /**
@@ -37,15 +40,17 @@ export interface LogGrowth {
 const CHUNK_BYTES = 128 * 1024;
 
 /**
- * Under load, chunks grow so that a snapshot is written this many times as fast as the log grows.
- * Neither the log nor old values can be freed until it is finished.
+ * Under load, chunks are enlarged so that the snapshot is written this many times as fast as the
+ * log grows. Speed matters, because neither the log nor old values can be freed until the snapshot
+ * is finished.
  */
 const WRITE_SPEED_FACTOR = 16;
 const CHUNK_UNDER_LOAD_MAX_BYTES = 512 * 1024;
 
 /**
- * Once this many bytes are written, a snapshot pauses whenever the applying of entries stalls.
- * Smaller snapshots never pause, because they finish quickly.
+ * When a busy node briefly stops applying entries, a snapshot pauses to leave it the CPU and the
+ * disk. A snapshot pauses only after it has written this many bytes, because small snapshots finish
+ * quickly anyway.
  */
 const MIN_BYTES_BEFORE_PAUSING = 8 * 1024 * 1024;
 
@@ -53,33 +58,37 @@ const MIN_BYTES_BEFORE_PAUSING = 8 * 1024 * 1024;
 const ENTRY_OVERHEAD_BYTES = 32;
 
 /**
- * A due snapshot is postponed while a follower catches up from an earlier snapshot and the log.
- * That lasts until the log reaches both this multiple of the snapshot threshold and the size of the
- * earlier snapshot.
+ * A due snapshot is postponed while a follower catches up from an earlier snapshot and the entries
+ * after it. The log may then grow to this multiple of the snapshot threshold, or to the size of
+ * that earlier snapshot, whichever is larger.
  */
 const CATCH_UP_THRESHOLD_FACTOR = 4;
 
 /**
  * For a large state, a snapshot is triggered when the log reaches this fraction of the state's
- * size. That bounds write amplification at four to five (Diss. §5.1.3). The fraction is no higher
- * because the log is held in memory, and replaying it at startup is slower than loading a snapshot.
+ * size. That limits write amplification to a factor of four to five (Diss. §5.1.3). A higher
+ * fraction would mean a longer log, which is held in memory and is slower to replay at startup than
+ * a snapshot is to load.
  */
 const THRESHOLD_FRACTION_OF_STATE = 1 / 4;
 
 /**
- * The state can share the buffers of large values with the log; see `borrowedBytes`. These values
- * do not count towards the snapshot threshold, because a snapshot would write them again and free
- * neither memory nor disk. But a long log slows startup, so the log may grow only to this multiple
- * of the threshold. For a large state, that is four times the snapshot's size, as in Diss. §5.1.3.
+ * The state machine can share a large value's buffer with its log entry, and reports such values in
+ * `borrowedBytes`. They do not count towards the snapshot threshold, because a snapshot would write
+ * them again and free neither memory nor disk. But a long log slows startup, so the log may grow
+ * only to this multiple of the threshold. For a large state, that limit is four times the
+ * snapshot's size, as in Diss. §5.1.3.
  */
 const SHARED_VALUES_THRESHOLD_FACTOR = 16;
 
 /**
- * Large values that made the state grow do not count towards the threshold either, because a
- * snapshot would free no disk space; see `grownBytes`. With such values, the log may grow to this
- * multiple of the threshold. The multiple is lower than for shared values, because the log keeps
- * its own copy in memory. For a large state, the log may thus reach the snapshot's size. A custom
- * `logBytes` is treated as a memory limit, so these values then count in full.
+ * The state machine reports newly added large values in `grownBytes`. They do not count towards the
+ * snapshot threshold, because a snapshot would free no disk space. The log may then grow to this
+ * multiple of the threshold, which for a large state equals the snapshot's size. The multiple is
+ * lower than `SHARED_VALUES_THRESHOLD_FACTOR`, because here the log keeps its own copy of each
+ * value in memory.
+ * The exemption does not apply if the `logBytes` option differs from its default. A custom value is
+ * treated as a memory limit.
  */
 const ADDED_VALUES_THRESHOLD_FACTOR = 4;
 
@@ -92,9 +101,10 @@ export function snapshotThresholdBytes(logBytes: number, snapshotBytes: number):
 }
 
 /**
- * All members apply the same bytes, so they would write their snapshots at the same time and slow
- * down every majority (Diss. §5.1.3). After a snapshot of this size, random jitter lowers the next
- * threshold by up to a fifth.
+ * All members apply the same entries, so they would all write their snapshots at the same time, and
+ * slow down the whole cluster (Diss. §5.1.3). To stagger them, each member lowers its next
+ * threshold by a random amount of up to `JITTER_PERCENT`. It does so only after a snapshot of at
+ * least this size.
  */
 const JITTER_MIN_SNAPSHOT_BYTES = 64 * 1024 * 1024;
 const JITTER_PERCENT = 20;
@@ -112,10 +122,10 @@ export interface SnapshotTakerOptions {
   readonly snapshotBytes: () => number;
   /**
    * The size of the largest snapshot that a follower is catching up from, or null if there is none.
-   * The follower is still receiving either the snapshot or the entries after it. It would never
-   * catch up if those entries were compacted first, so the log may grow to this size. The log gets
-   * that large only if writes outpace the transfer, or if the follower has to wait for other
-   * transfers.
+   * Such a follower is still receiving either the snapshot or the entries after it. If those
+   * entries were compacted first, the follower would never catch up. So the next snapshot is
+   * postponed until the log is as large as the returned size. That happens only if writes outpace
+   * the transfer, or if the follower has to wait for other transfers.
    */
   readonly catchUpSnapshotBytes: () => number | null;
   /** The file is durable and has passed its check. Returns whether the snapshot is still needed. */
@@ -151,8 +161,8 @@ export class SnapshotTaker {
   readonly #options: SnapshotTakerOptions;
   #appliedBytesSinceSnapshot = 0;
   /**
-   * Applied bytes when a due snapshot began to wait for the state to free memory; null if none
-   * waits.
+   * The value of `#appliedBytesSinceSnapshot` when `#shouldWaitForFreedMemory` first delayed a due
+   * snapshot. Null if no snapshot is being delayed.
    */
   #appliedBytesAtWaitStart: number | null = null;
   #jitterFactor = 1;
@@ -200,7 +210,7 @@ export class SnapshotTaker {
     if (job.pauseTimer !== null) this.#scheduleNextChunk(job);
   }
 
-  /** False if {@link startIfDue} does nothing until more entries are applied. */
+  /** False means that there is no need to call {@link startIfDue} until more entries are applied. */
   get mayBeDue(): boolean {
     return this.#job !== null || this.#appliedBytesSinceSnapshot >= this.#thresholdBytes;
   }
@@ -246,7 +256,7 @@ export class SnapshotTaker {
 
   /**
    * Starts a snapshot to replace a lost snapshot file, if the disk has space. It starts even if
-   * nothing was applied since `stored`, the last entry of the lost snapshot.
+   * nothing was applied since the lost snapshot.
    */
   retake(stored: EntryId): void {
     if (this.#job === null) this.#start(this.#lastApplied ?? stored);

@@ -59,7 +59,7 @@ export class SnapshotTransfer {
     return { bytes: this.#storedBytes, totalBytes: this.#options.reader.totalBytes };
   }
 
-  /** Ticks that the follower has left chunks unacknowledged. */
+  /** For how many ticks the transfer has been waiting for an acknowledgement. */
   get silentTicks(): number {
     return this.#silentTicks;
   }

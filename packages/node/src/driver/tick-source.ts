@@ -77,7 +77,7 @@ export class TickSource {
   /**
    * Reports the quiet ticks that have been skipped so far. Call it before passing an input to the
    * Raft core. Returns true if the timer was skipping ticks. The caller must then call
-   * {@link quietTickReceiver} in the same event loop iteration, to set the timer again.
+   * {@link sleep} in the same event loop iteration, to set the timer again.
    */
   wake(): boolean {
     if (this.#ticksToSkip === 0) return false;

@@ -11,7 +11,10 @@ const MUST_BE_SYNC_HINTS: Readonly<Record<string, string>> = {
 };
 
 const claimedApplications = new WeakSet<AnyApplication>();
-/** The state that each object had before its first node started. Null: it could not be saved. */
+/**
+ * Each application's state from before it was first used by a node. Null if saving that state
+ * failed.
+ */
 const initialStates = new WeakMap<AnyApplication, Uint8Array[] | null>();
 
 /**

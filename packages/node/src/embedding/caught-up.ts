@@ -9,8 +9,8 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
  * Waits until this node has applied every change that was acknowledged before the call. Implements
- * `RunningNode.caughtUp`. Fails at once if the node is sealed: a recovery from quorum loss has
- * stopped it from serving.
+ * `RunningNode.caughtUp`. Fails at once if the node is sealed, which means that `quorate recover`
+ * has taken it out of service.
  */
 export async function caughtUp(
   supervisor: NodeSupervisor,

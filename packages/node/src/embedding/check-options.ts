@@ -36,9 +36,9 @@ const CLUSTER_MISTAKEN_NAMES: MistakenNames = {
 };
 
 /**
- * Settings belong under `settings`, and passing one as a top-level option is normally an error.
- * These cause only a warning, because a program that passes its whole configuration object may use
- * the same names for its own log, server or app.
+ * Settings that cause only a warning, not an error, if they are passed as top-level options instead
+ * of under `settings`. A program may pass its whole configuration object, and use these names for
+ * its own log, server or app.
  */
 const WARN_ONLY_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 

@@ -6,8 +6,9 @@ export interface ClusterOptions {
   /** Number of nodes. Default: 3. */
   readonly size?: number;
   /**
-   * Runs each node as a daemon, which a test can kill, pause and partition. Daemons take their
-   * application as a module: `settings: { app: path }`. Default: false, and the nodes run in this process.
+   * Runs each node as a daemon process, which a test can kill, pause and partition. To give the
+   * daemons an application, pass its module's path: `settings: { app: path }`. Default: false,
+   * which runs the nodes in this process.
    */
   readonly daemons?: boolean;
   /** Whether the nodes require TLS and authentication, with a new cluster key. Default: false. */
@@ -18,7 +19,10 @@ export interface ClusterOptions {
   readonly application?: () => AnyApplication;
   /** A backup from which the cluster gets its first data. */
   readonly restoreFrom?: string;
-  /** Called when a node has stopped by itself, as for `startNode`. Default for daemons: a process warning. */
+  /**
+   * Called when a node has stopped by itself, like the `onFailure` option of `startNode`. With
+   * `daemons`, the default emits a process warning.
+   */
   readonly onFailure?: (error: Error) => void;
   /** Settings for all nodes, as in docs/reference/configuration.md. */
   readonly settings?: Readonly<Record<string, unknown>>;
@@ -37,8 +41,9 @@ export interface TestCluster extends AsyncDisposable {
    */
   readonly etcdEndpoints?: readonly string[];
   /**
-   * For the option `credentials` of your own clients: the path of the cluster key, or false without
-   * `secure`. Add `user` and `password` to connect as somebody other than the admin.
+   * The value to pass as the `credentials` option of your own clients. It is the path of the
+   * cluster key if `secure` is set, and false otherwise. Add `user` and `password` to connect as
+   * somebody other than the admin.
    */
   readonly credentials?: string | false;
   /**
@@ -73,8 +78,8 @@ export interface DaemonCluster extends Omit<TestCluster, "nodes"> {
   /** Lets a paused node continue. It takes only an id, because a paused node has no role. */
   resume(node: string): Promise<string>;
   /**
-   * Cuts the links between these nodes and the rest, replacing any earlier partition. It survives
-   * restarts. Clients still reach every node.
+   * Cuts the links between these nodes and the rest, replacing any earlier partition. The partition
+   * survives node restarts. Clients still reach every node.
    */
   partition(node: string, ...others: string[]): Promise<string[]>;
   /** Ends the partition. Killed and paused nodes stay as they are. */

@@ -82,8 +82,8 @@ export class KeeperLink {
 }
 
 /**
- * Starts the keeper through a launcher script. Unless the current Node.js is new enough, the script
- * finds or downloads another, as it does for the `quorate` command.
+ * Starts the keeper through a launcher script. If the current Node.js is too old, the script finds
+ * or downloads a newer version, as it does for the `quorate` command.
  */
 function spawnKeeper(): ChildProcess {
   if (process.platform === "win32") {

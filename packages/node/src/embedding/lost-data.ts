@@ -7,7 +7,7 @@ import type { PeerRefusal } from "../server/assembly-options.ts";
 import { StorageError } from "../storage/index.ts";
 import { isRefusedAsCopy } from "../transport/copy-refusal.ts";
 
-/** A first start waits this long for members that are unreachable. */
+/** How long a node that starts with no data waits for the other members to answer. */
 const PROBE_TIMEOUT_MS = 1000;
 
 /**
@@ -28,9 +28,9 @@ export async function requireNoExistingCluster(config: NodeConfig, dialer: Diale
 }
 
 /**
- * Returns the error for a node that `peer` refuses because its directory was wiped or restored, or
- * null if the refusal has another cause. Wiped members must not keep running: a majority of them
- * would form a second cluster.
+ * Returns the error to report when `peer` refuses this node because this node's data directory was
+ * wiped or restored from a copy. Null if the refusal has another cause. Wiped members must not keep
+ * running: a majority of them would form a separate cluster.
  */
 export async function explainRefusal(
   config: NodeConfig,
@@ -87,8 +87,9 @@ function lostDataError({ dataDirectory, nodeId }: NodeConfig, verb: string): Sto
 }
 
 /**
- * The error for a node that runs on a copy of a member's data directory. The remedy is cautious,
- * because the original may still be running, and replacing the member would remove it.
+ * The error for a node that runs on a copy of a member's data directory. The remedy advises
+ * replacing the member only if the original node is gone. Otherwise a working node would be removed
+ * from the cluster.
  */
 function refusedCopyError(
   { dataDirectory, nodeId }: NodeConfig,

@@ -20,7 +20,10 @@ export interface NodeOptions {
    * so that a node that has lost its data refuses to start.
    */
   readonly bootstrap?: boolean;
-  /** Whether an empty directory makes this node wait to be added to an existing cluster. Default: false. */
+  /**
+   * If true and the data directory is empty, this node waits to be added to an existing cluster.
+   * Default: false.
+   */
   readonly join?: boolean;
   /**
    * A backup from which to create the cluster, if the members have no data. Give it to at least one

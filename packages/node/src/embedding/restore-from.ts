@@ -24,7 +24,10 @@ export interface RestoreJob {
   readonly path: string;
   readonly config: NodeConfig;
   readonly credentials: SecurityOptions;
-  /** Starts the node. If the node has no data, this resolves only once the restore has provided it. */
+  /**
+   * Starts the node. If the node has no data, the promise resolves only after the backup is
+   * restored.
+   */
   readonly launch: (signal: AbortSignal) => Promise<QuorateServer>;
 }
 

@@ -5,8 +5,8 @@ import type { ClusterOptions, DaemonCluster } from "./cluster-types.ts";
 import { KeeperLink } from "./keeper-link.ts";
 
 /**
- * Stubs for the fault injection methods of a cluster that was started without `daemons`. Each
- * rejects.
+ * Stubs for the fault injection methods of a cluster that was started without the option `daemons`.
+ * Each stub returns a rejected promise.
  */
 export const FAULT_METHOD_STUBS: object = Object.fromEntries(
   ["leader", "kill", "restart", "pause", "resume", "partition", "heal"].map((name) => [
@@ -16,11 +16,10 @@ export const FAULT_METHOD_STUBS: object = Object.fromEntries(
 );
 
 /**
- * Starts a test cluster of daemons, managed by a helper process called the keeper. Before Node.js
- * 24, nodes cannot be embedded in this process, so a caller that asks for embedded nodes gets
- * daemons too. Each element of `nodes` therefore has the properties of an embedded node, although
- * its type does not declare them. Of these, `client` and `stop` work, while `status` and `caughtUp`
- * fail.
+ * Starts a test cluster of daemons, managed by a helper process called the keeper.
+ * This is also the fallback for embedded nodes, which need Node.js 24 or newer. Each of the
+ * returned `nodes` therefore has the properties of an embedded node, although its type does not
+ * declare them. `client` and `stop` work, while `status` and `caughtUp` fail.
  */
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;

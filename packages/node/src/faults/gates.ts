@@ -3,8 +3,9 @@ import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import type { Transport } from "../ports/transport.ts";
 
 /**
- * The limit on held messages. Beyond it, peer messages are dropped (Raft resends them), and client
- * messages pass.
+ * The total size of the messages that fault injection may hold back. Once it is reached, further
+ * peer messages are dropped (Raft resends them), and further client messages are delivered without
+ * delay.
  */
 const HELD_MAX_BYTES = 16 * 1024 * 1024;
 /** Estimated memory overhead of each held message. */
@@ -41,8 +42,8 @@ export class Gates {
   }
 
   /**
-   * Runs `message` through the gates, which call `pass` now, later or never. `peer` is null for a
-   * client.
+   * Runs `message` through the gates. `pass` is called at once if no gate matches, on release if
+   * the message is held, and never if it is dropped. `peer` is null for a client.
    */
   intercept<M extends WireMessage>(
     direction: Gate["direction"],

@@ -35,17 +35,18 @@ const FAULTS_MAX = 64;
 const RULES_MAX = LIMITS.faultRules.value;
 const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
 /**
- * Expiry is checked at least this often, because timers pause while the machine is suspended and a
- * fault's TTL does not.
+ * Expiry is checked at least this often. One long timer could fire late: timers pause while the
+ * machine is suspended, but a fault's TTL keeps running.
  */
 const EXPIRY_CHECK_INTERVAL_MS = 1000;
 
 /**
- * The faults injected into a node. They come from two requests:
- * - `AimFault` adds one fault with its own TTL (an "aimed" fault). It is a disk fault, a link
- * fault, or a gate: a rule that holds or drops matching messages, or crashes the node on one.
- * - `SetFaults` replaces a set of link rules that share a TTL. These rules override aimed faults on
- * the same links.
+ * The faults injected into a node. Two request types inject them:
+ * - `AimFault` adds a single fault (an `AimedFault`) with its own TTL. It is a disk fault, a link
+ * fault or a gate. A gate holds or drops matching messages, or crashes the node when a message
+ * matches.
+ * - `SetFaults` replaces the link rules, a list of link faults that share one TTL. If both requests
+ * affect the same link, the rule wins.
  */
 export class InjectedFaults {
   readonly gates: Gates;
@@ -103,7 +104,10 @@ export class InjectedFaults {
     return null;
   }
 
-  /** Clears the aimed faults, so that none delays the node's shutdown, and rejects new ones. */
+  /**
+   * Clears the faults added by `AimFault` requests, so that none delays the node's shutdown.
+   * Requests for new faults of that kind are rejected.
+   */
   beginStop(): void {
     this.#phase = "stopping";
     this.setFault(null, 0);
@@ -165,7 +169,8 @@ export class InjectedFaults {
   #apply(changed: readonly AimedFault[]): void {
     const { activeFaults } = this;
     this.#scheduleExpiry();
-    // Setting the link rules releases all delayed messages, so do it only if they changed.
+    // Updating the transport's faults releases all delayed messages, so do it only if a link fault
+    // changed.
     if (changed.some(({ kind }) => kind === "link")) this.#updateTransportFaults();
     this.disk.set(activeFaults.find((fault) => fault.kind === "disk") ?? null);
     this.gates.set(activeFaults.filter((fault) => fault.kind === "gate"));
@@ -214,8 +219,8 @@ export class InjectedFaults {
     severity: EventDraft["severity"],
     text: string,
   ): void {
-    // Injected faults are reported with event kinds that released clients already know. Those
-    // clients expect `durationMs` in a disk event, and `peer` in a network event.
+    // Clients of earlier releases also read these events. They expect `durationMs` in a disk event,
+    // and `peer` in a network event.
     const legacyDetails =
       fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.telemetry.emit({

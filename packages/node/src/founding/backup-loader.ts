@@ -56,17 +56,18 @@ export class BackupLoader {
     this.#decoder.write(chunk);
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
-    // The application is the user's own state machine, and normally needs extra memory to load its
-    // part of the backup. An application that loads in chunks is not charged for any: it frees each
-    // chunk after loading it, and may keep its state on disk.
+    // The application (the user's own state machine) normally needs extra memory to load its part
+    // of the backup. Leave that memory out of the estimate if the application loads in chunks: it
+    // frees each chunk after loading it, and may keep its state on disk.
     const isStreamed = loadsChunks(this.#dependencies.application ?? {});
     // The header does not give the size of the application's state. That state comes last in the
     // file, so once it has begun, all remaining bytes belong to it.
     const applicationBytesSoFar = isStreamed ? 0 : this.#applicationReader.sizeBytes;
     const applicationBytes =
       applicationBytesSoFar === 0 ? 0 : applicationBytesSoFar + sizeBytes - this.#receivedBytes;
-    // Check the memory limit here too. Older versions of the CLI skip this check, and when this
-    // node accepted the restore plan, it did not yet know the number of keys.
+    // Check the memory limit again, because the two earlier checks are not enough. The CLI checks
+    // before uploading, but older versions do not. This node checked when it accepted the restore
+    // plan, but did not yet know the number of keys.
     const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
     const refusal = refuseForMemory(size, this.#dependencies.memoryLimitBytes);
     if (refusal !== null) throw new UnfitBackupError(`the node ${refusal}`);
@@ -108,9 +109,9 @@ export class BackupLoader {
     resetForRestoredCluster(state, revision, index);
     const { unrecordedSinceMs: fromMs } = this.#plan;
     if (fromMs !== undefined) {
-      // The backup has no record of certificates that were issued after it. Keep accepting those
-      // issued between `fromMs` and the restore. The time of the restore is derived from
-      // `revision`, because a restored cluster's first revision is that time in microseconds.
+      // The backup has no record of user certificates that were issued after it was taken. Keep
+      // accepting certificates issued between `fromMs` and the time of the restore. `revision`
+      // gives that time, because a restored cluster's first revision is the time in microseconds.
       state.access = state.access.restored({ fromMs, untilMs: Math.floor(revision / 1000) });
     }
     const initialState = { origin, index, term, stateHash: state.digest() };
@@ -118,9 +119,10 @@ export class BackupLoader {
   }
 
   /**
-   * Verifies that the application can load its state from the backup, and then puts its previous
-   * state back, because this restore may still be abandoned. This method consumes the only copy of
-   * the application's chunks, so first read all the chunks that {@link finish} returned.
+   * Verifies that the application can load its state from the backup. Afterwards the application is
+   * reset to its previous state, because this restore may still be abandoned.
+   * Call this only after reading all the snapshot chunks that {@link finish} returned. They are
+   * built from the same application data, which this method frees as it goes.
    */
   async verifyApplicationState(
     withProgress: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,

@@ -31,8 +31,8 @@ export class ClusterSearch {
   }
 
   /**
-   * Adds an address to search. The configured list may be out of date, and an unlisted member also
-   * proves that the cluster exists.
+   * Adds an address at which to look for the cluster. The configured addresses may be out of date,
+   * so the cluster's members may be found only at addresses learned from other nodes.
    */
   addAddress(address: string): void {
     if (parseAddress(address) === null) return;
@@ -49,9 +49,10 @@ export class ClusterSearch {
       [...addresses].map((address) => surveyNode(this.#caller, address)),
     );
     const reachableNodes = answers.filter((answer) => "status" in answer);
-    // A restore or recovery starts a new cluster history. Members of the old history may still have
-    // a leader and a higher term, so they must be ignored. In a node's handshake, `origin` is the
-    // id of its history, and `replaces` lists the ids of the superseded histories.
+    // A restore or recovery replaces the cluster with a new one. Members of the old cluster may
+    // still have a leader and a higher term, so they must be ignored. In a node's handshake
+    // (`hello`), `origin` identifies its cluster, and `replaces` lists the origins of the clusters
+    // that were replaced.
     const supersededOrigins = new Set(reachableNodes.flatMap(({ hello }) => hello.replaces ?? []));
     const members = reachableNodes.filter(
       ({ hello, status }) =>

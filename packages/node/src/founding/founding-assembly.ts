@@ -43,8 +43,8 @@ export interface WaitingNodeOptions extends AutoJoinOptions {
   /** The node's memory limit. Default: no limit. */
   readonly memoryLimitBytes?: number | undefined;
   /**
-   * Present if `quorate recover` has sealed this node, which means that it has stopped the node and
-   * frozen its log. Holds the node's old data and the plan for the new cluster.
+   * The node's old data and the plan for the new cluster. Present only if `quorate recover` has
+   * sealed the node: stopped it and frozen its log.
    */
   readonly sealedNode?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
@@ -59,7 +59,7 @@ export interface AssembledWaitingNode {
 
 /**
  * Wires up a node that has no data yet, and is waiting to form or join a cluster. The caller runs
- * the node, and must close its port before restarting it as a member.
+ * the node, and must close the listener before restarting the node as a member.
  */
 export function assembleWaitingNode(options: WaitingNodeOptions): AssembledWaitingNode {
   const { identity, clock, security, initialCluster } = options;

@@ -23,8 +23,8 @@ export interface JoinerOptions {
  * request is not enough, because the leader's work on it can be lost. A leader that steps down
  * forgets which member the node was to replace, and a leader stops promoting a learner that is down
  * for a while.
- * The loop runs at every start. It ends at once if the node is already a voter, or did not join by
- * itself. A node that did has a suffix in its id, as in `n1.3fa9c2`.
+ * The loop runs at every start, but only for a node that joined by its own request. Such a node has
+ * a suffix in its id, as in `n1.3fa9c2`. The loop ends at once if the node is already a voter.
  */
 export class Joiner {
   readonly #options: JoinerOptions;

@@ -66,10 +66,10 @@ export function withReservation(
 /**
  * Finds a reservation whose cluster has already been created by one of `members`. Null if there is
  * none.
- * Normally only the latest reservation counts. But suppose that a founder of the latest reservation
- * has already created the cluster of an older reservation. That node now has data, and a founder
- * must have none. So the latest reservation can never complete, and it is safe to follow the older
- * reservation.
+ * Normally only the latest reservation counts. The exception: say that the latest reservation lists
+ * n2 as a founder, but n2 has already created the cluster of an older reservation. Founders must
+ * start without data, so n2 can never take part in the latest reservation. It is then safe to
+ * follow the older reservation.
  */
 export function findStartedReservation(
   accepted: readonly Reservation[],
@@ -86,6 +86,7 @@ export function findStartedReservation(
   return startedReservation ?? null;
 }
 
+/** Whether `founders` lists this node with the same data directory, whose id is `incarnation`. */
 export function includesFounder(
   founders: readonly Founder[],
   { id, incarnation }: Founder,

@@ -39,7 +39,8 @@ export interface WaitingNodeOptions extends RestoreDependencies {
   readonly mayReplace: boolean;
   /**
    * Present if this node is sealed, which means that `quorate recover` has set its data aside after
-   * a lost quorum. Such a node creates a cluster only by the recovery's plan, and never joins one.
+   * a lost quorum. A sealed node never joins an existing cluster. It can only become an initial
+   * member of the cluster that the recovery creates.
    */
   readonly sealedNode?:
     | Pick<SealedNode, "waitingReason" | "allowsReservation" | "upgradeHoldRows">
@@ -64,9 +65,11 @@ const WAITING_FOR_RESTORE =
 
 /**
  * A node without data. It never votes and never creates a cluster by itself. It becomes a member in
- * one of two ways. A leader may admit it to an existing cluster. Or `quorate init` may make it a
- * founder, which is an initial member of a new cluster
- * (docs/internals/decisions/0029-founding-is-an-act.md).
+ * one of two ways:
+ * - A leader admits it to an existing cluster.
+ * - `quorate init` makes it a founder, which is an initial member of a new cluster. That command
+ * first has each node store a reservation for the planned cluster, and then tells the nodes to
+ * create it (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 export class WaitingNode {
   readonly #options: WaitingNodeOptions;
@@ -99,8 +102,9 @@ export class WaitingNode {
   }
 
   /**
-   * The node's configured name while it could still become a founder. Once it has found an existing
-   * cluster, the id under which it joins: the name plus a random suffix.
+   * The id that this node currently uses. While the node could still become a founder, this is its
+   * configured name. Once it has discovered an existing cluster to join, a random suffix is
+   * appended.
    */
   get id(): NodeId {
     return this.#waitReason === "init" ? this.#options.name : this.#joiningId;
@@ -269,9 +273,9 @@ export class WaitingNode {
   }
 
   /**
-   * Makes this node a founder of the cluster in `plan`. The plan determines the origin, which
-   * uniquely identifies the new cluster. Returns false if the plan is a restore and this node lacks
-   * the restored state. Starting with an empty log instead is unsafe, because the node could win an
+   * Makes this node a founder of the cluster in `plan`. The new cluster's unique id, its "origin",
+   * is derived from the plan. Returns false if the plan restores a backup that this node has not
+   * fully received. Starting with an empty log instead is unsafe, because the node could win an
    * election.
    */
   #createCluster(plan: Reservation): boolean {
@@ -331,8 +335,8 @@ export class WaitingNode {
   async #join(survey: SurveyResult): Promise<void> {
     const { search, mayReplace, random, log } = this.#options;
     const id = this.#joiningId;
-    // Switch to the joining id first: the leader probes this node, and must find the id that it is
-    // asked to add.
+    // Changing the wait reason switches `this.id` to the joining id. Do that before asking to join,
+    // because the leader probes this node to check that it has the id to be added.
     if (this.#waitReason === "init") {
       [this.#waitReason, this.#statusText] = ["admission", "is asking to join"];
     }
@@ -385,8 +389,8 @@ export class WaitingNode {
 }
 
 /**
- * Drops the members of the cluster that a restore supersedes. This node must not join them if they
- * come back during the restore.
+ * Drops from `survey` the members of the old clusters that a restore replaces. If they come back
+ * during the restore, this node must not join them.
  */
 function withoutSuperseded(
   survey: SurveyResult,

@@ -49,8 +49,9 @@ export interface WaitingPortOptions {
 
 /**
  * Serves the port of a node that is waiting for a cluster, usually because it has no data yet. It
- * answers status requests and the requests of `quorate recover` and `quorate init`, and refuses all
- * others. `Found`, as in "to found", is the request that creates the cluster.
+ * answers status requests and the requests of two commands, and refuses all others:
+ * - `quorate init` sends `Found` to create the cluster, and `Upload` to transfer a backup.
+ * - `quorate recover` sends `Recover` and `ReadCopy`.
  */
 export class WaitingPort {
   readonly #options: WaitingPortOptions;
@@ -82,9 +83,9 @@ export class WaitingPort {
   }
 
   /**
-   * Decides whose share of the memory budget a connection counts against. This node has no user
-   * records yet, so it cannot check a user's certificate. Such a client counts as unauthenticated
-   * (a `stranger`).
+   * Decides whose share of the memory budget a connection counts against. A client with a user's
+   * certificate counts as unauthenticated (a `stranger`), because this node has no user records to
+   * check the certificate against.
    */
   ownerOf(address: string, identity: Identity | null): Owner {
     const name = `host ${sourceKey(address)}`;

@@ -71,8 +71,8 @@ function membersFact({ configuration }: StoredLog): Fact {
 }
 
 /**
- * Reports whether TLS and authentication are required. `DurableFlags` stores these flags in the
- * `peers` table, so an instance that writes nothing is created here to decode them.
+ * Reports whether TLS and authentication are required. These flags are stored as special rows of
+ * the `peers` table. A read-only `DurableFlags` is created here to decode those rows.
  */
 function securityFact({ peers }: StoredLog): Fact {
   const rows = new Map(peers);
@@ -89,8 +89,8 @@ function securityFact({ peers }: StoredLog): Fact {
 }
 
 /**
- * Reports the snapshot, the log and the commit index. If corruption has truncated the log,
- * `voteFloor` is where the log ended before that.
+ * Reports the snapshot, the log and the commit index. `voteFloor` is set if corruption has
+ * truncated the log, and identifies the last entry that the log had before the damage.
  */
 function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredLog): Fact[] {
   const lastIncluded = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };

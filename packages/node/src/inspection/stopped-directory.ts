@@ -9,7 +9,7 @@ export interface DirectoryFile {
   /** Relative to the directory. A folder's name ends with a slash. */
   readonly name: string;
   readonly sizeBytes: number;
-  /** Differs once the file has been written or replaced. */
+  /** The inode number and modification time. This changes whenever the file is written or replaced. */
   readonly version: string;
 }
 

@@ -12,7 +12,7 @@ export interface StoredLog extends DirectoryContents {
   readonly last: EntryId;
   /** The newest configuration, committed or not, which is the one that a server uses (Raft §6). */
   readonly configuration: Configuration;
-  /** Empty unless `keepsEntries` was set. */
+  /** Empty unless {@link readStoredLog} was called with `keepsEntries`. */
   readonly entries: readonly LogEntry[];
 }
 

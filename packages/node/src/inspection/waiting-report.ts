@@ -30,8 +30,8 @@ export function waitingReport(directory: StoppedDirectory): DirectoryReport {
 }
 
 /**
- * Describes the node's reservation, if any. That is its promise, made during `quorate init`, to
- * create a cluster with a given set of initial members (`founders`).
+ * Describes the node's reservation, if any. A reservation is the promise that a node makes during
+ * `quorate init`: to create a cluster with a given set of initial members (`founders`).
  */
 function reservationFact(reservation: Reservation | undefined): Fact {
   const founders = reservation?.founders.map(({ id }) => id) ?? [];

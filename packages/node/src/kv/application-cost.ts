@@ -11,9 +11,9 @@ const WORK_SAMPLES = 16;
 const REPLY_SAMPLES = 256;
 
 /**
- * The fraction of the node's time that the application's `hash` may take, after an initial burst.
- * There is one budget for consistency checks, which compare the members' states, and one for status
- * requests.
+ * The fraction of the node's time that may be spent hashing the state of the application (the
+ * user's own state machine), after an initial burst. There is one budget for consistency checks,
+ * which compare the members' states, and one for status requests.
  */
 const HASH_TIME_FRACTIONS = { check: 1 / 10, status: 1 / 40 };
 const HASH_BURST_MS = 100;
@@ -39,7 +39,7 @@ export class ApplicationCost {
   #meanCommandWork = 0;
   #peakReplyBytes = 0;
   #lastHashDurationMs = 0;
-  /** Rate limiter state. For each use of `hash`, when its time budget will be fully refilled. */
+  /** Rate limiter state: the time at which each of the two hashing budgets will be full again. */
   readonly #refilledAtMs = { check: -Infinity, status: -Infinity };
 
   /** Without a clock, all durations are measured as zero. */
@@ -78,10 +78,10 @@ export class ApplicationCost {
   }
 
   /**
-   * Whether a new hash period has begun between the cluster times of two checks. Members can
-   * compare their hashes only if they hash at the same log entry, yet each member has its own
-   * period. This works because all periods are powers of two: whenever the member with the longest
-   * period hashes, so do the others.
+   * Whether this consistency check should hash, because the cluster's clock has crossed a multiple
+   * of `hashPeriodMs` since the previous check. Members can compare their hashes only if they hash
+   * at the same log entry. Their periods may differ, but all are powers of two. So whenever the
+   * member with the longest period hashes, so do the others.
    */
   isHashDue(previousCheckTimeMs: number, clusterTimeMs: number): boolean {
     const periodMs = this.hashPeriodMs;

@@ -24,8 +24,9 @@ interface SaveCallbacks {
 }
 
 /**
- * Reads the snapshot chunks from one call of `save` on the user's state machine, called the
- * application. It requests new chunks only after the earlier ones have been taken.
+ * Reads the snapshot chunks that one call of an application's `save` method produces. An
+ * application is a state machine that the user supplies. More chunks are requested only after
+ * {@link take} has returned the earlier ones.
  */
 export class ApplicationSave implements SavedChunks {
   readonly #iterator: ChunkIterator;

@@ -63,8 +63,8 @@ export class ClientCommands {
   }
 
   /**
-   * Applies a batch of changes, but stops once the store has reached `stopAtRevision`. No change in a
-   * batch alters users or roles, so each principal's rights are resolved only once.
+   * Applies a batch of changes, but stops once the store has reached `stopAtRevision`. A batch
+   * cannot alter users or roles, so each principal's rights are resolved only once.
    */
   applyAll(changes: readonly ListedChange[], stopAtRevision: number): KvResult {
     const rightsByPrincipal = new Map<Principal | null, Rights | null>();
@@ -210,10 +210,10 @@ export class ClientCommands {
   }
 
   /**
-   * Replies to a retry of a change that was already applied. A transaction's reply is not stored,
-   * but rebuilt by reading the keys that the retry names. A client could name other keys than in
-   * the original request, so permissions are checked again. A denial has the outcome `unknown`
-   * instead of `notApplied`, because the original did take effect.
+   * Replies to a retry of a change that was already applied. A transaction's reply is not stored.
+   * It is rebuilt by reading the keys in the retried request. A client could put different keys in
+   * the retry, so permissions are checked again. A denial has the outcome `unknown` instead of
+   * `notApplied`, because the original request did take effect.
    */
   #replyToRetry(stored: ChangeResult, command: Change): KvResult {
     const refusal = stored.kind === "txn" ? this.#checkAccess(command) : null;
@@ -271,15 +271,16 @@ export class ClientCommands {
 function stepsIn(command: ClientCommand): number {
   if (command.kind === "txn") return 1 + countSteps(command.transaction);
   if (command.kind === "leaseKeepAlive") return command.leaseIds.length;
-  // Charge an access change the work budget of a whole event loop iteration, because every open
-  // connection and stream must then be authorized again.
+  // An access change counts as enough steps to use up the work budget of one event loop iteration,
+  // because every open connection and stream must then be authorized again.
   return command.kind === "changeAccess" ? WORK_BUDGET_PER_TURN / WORK_UNITS_PER_STEP : 1;
 }
 
 /**
  * The refusal for a sender without valid credentials. For a write in a session the outcome is
- * `unknown`: another copy of the write may take effect, and this sender may not consult the session
- * to find out.
+ * `unknown`, because the client may have sent the write more than once, and another attempt may
+ * take effect. The session's stored results would show that, but an unauthenticated sender may not
+ * read them.
  */
 function unauthenticatedRefusal({ principal = null, session }: CommandEnvelope): StoreRefusal {
   const outcome = session === null ? "notApplied" : "unknown";
@@ -300,7 +301,8 @@ const RESULT_KINDS: Readonly<Record<Change["kind"], ChangeResult["kind"]>> = {
 };
 
 /**
- * Guards against a client that reuses a serial: it must not get another kind of command's result.
+ * Whether a stored result fits this kind of command. If not, the client has reused a serial for a
+ * different command, and must not get that result.
  */
 function matchesCommandKind(stored: ChangeResult, command: Change): boolean {
   if (stored.kind === "conditionFailed") return command.kind === "put" || command.kind === "delete";

@@ -81,9 +81,10 @@ export class HostedApplication {
   }
 
   /**
-   * Validates a command before it is proposed, and returns the bytes to propose. Only an
-   * application that declares named commands has a validator. If the application takes raw bytes,
-   * `command` is returned unchanged. The state is not read, so this may be called during a load.
+   * Validates a command before it is proposed, and returns the bytes to propose. An application
+   * that declares named commands has a validator, stored under the symbol `SCREEN_COMMAND`. For any
+   * other application, `command` is returned unchanged. The state is not read, so this may be
+   * called during a load.
    */
   validateCommand(command: Uint8Array): Uint8Array {
     const application = this.#application as {
@@ -280,8 +281,9 @@ export class HostedApplication {
 
 /**
  * Whether to load the state with `loadChunks` instead of `load`. Some applications have both
- * methods: a streaming application may inherit a `load`, and any other may have an unrelated method
- * named `loadChunks`. An application with both counts as streaming if its `save` is a generator.
+ * methods. A streaming application may inherit a `load`, and a non-streaming one may have an
+ * unrelated method named `loadChunks`. In that case `loadChunks` is used only if `save` is a
+ * generator.
  */
 export function loadsChunks(application: object): application is StreamingApplication {
   const { save, load, loadChunks } = application as Record<string, unknown>;

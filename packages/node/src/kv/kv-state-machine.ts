@@ -123,7 +123,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application !== null;
   }
 
-  /** Lets a typed application validate a command, and returns the bytes to propose. */
+  /**
+   * Lets the application validate a command, and returns the bytes to propose. An application that
+   * takes raw bytes has no validator, so `command` is then returned unchanged.
+   */
   screenCommand(command: Uint8Array): Uint8Array {
     return this.#application?.validateCommand(command) ?? command;
   }
@@ -146,7 +149,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#isLoading ? null : (this.#application?.hash() ?? null);
   }
 
-  /** Null unless the application has a `hash` method. */
+  /** The version of the application's hash algorithm, or null if it has no `hash` method. */
   get applicationHashVersion(): number | null {
     return this.#application?.hasHash === true ? this.#application.hashVersion : null;
   }
@@ -199,6 +202,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#splitWork.prepare(entry, this.#retainChangesFrom, partWork);
   }
 
+  /** Whether {@link prepare} has applied part of an entry. No snapshot may begin then. */
   get isMidEntry(): boolean {
     return this.#splitWork.hashBeforeEntry !== null;
   }
@@ -256,15 +260,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application?.savedBytes ?? 0;
   }
 
-  /** The size of the values stored since the last snapshot that share their memory with log entries. */
+  /**
+   * Total size of the values that share memory with log entries. Only values stored since the last
+   * snapshot count.
+   */
   get borrowedBytes(): number {
     return this.#state.versions.borrowedBytes;
   }
 
-  /**
-   * By how many bytes large key-value pairs have grown the store since the last snapshot or
-   * restore.
-   */
+  /** The store's growth since the last snapshot or restore, counting only large key-value pairs. */
   get grownBytes(): number {
     return this.#state.versions.grownBytes;
   }
@@ -484,8 +488,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * The compaction revision as etcd's clients see it. Later compactions, up to
-   * {@link compactRevision}, were automatic, so those clients do not expect them.
+   * The revision of the last compaction that was requested, not automatic. etcd's clients do not
+   * expect automatic compactions, so this is the compaction revision that they see.
    */
   get requestedCompaction(): number {
     return this.#state.versions.compactedDeletes.since;
@@ -541,7 +545,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.sessions.count;
   }
 
-  /** The number of replies that sessions store beyond each session's guaranteed minimum. */
+  /**
+   * Each session may always store a fixed number of replies for retries. This counts the replies
+   * above that number, over all sessions.
+   */
   get extraReplies(): number {
     return this.#state.sessions.extraReplies;
   }

@@ -17,8 +17,9 @@ import { TransactionRun } from "./transaction/transaction-run.ts";
 const WORK_BUDGET_PER_PART = WORK_BUDGET_PER_TURN / 4;
 const CHANGES_FREED_PER_STEP = 64;
 /**
- * The CPU cost of writing a long key, in work units (ports/work.ts). Writes that exceed the budget
- * of one part are staged: made incrementally, and hidden from readers until all are done.
+ * The assumed CPU cost of one write, in work units (ports/work.ts). It is the cost of writing a
+ * long key. If an entry's writes exceed the budget of one part, they are staged. That means that
+ * they are made over several parts, and hidden from readers until all are done.
  */
 const WORK_PER_WRITE = 200;
 
@@ -39,7 +40,10 @@ interface PreparedEntry {
 export class SplitWork {
   readonly #state: KvState;
   readonly #createClientCommands: (entry: LogEntry) => ClientCommands;
-  /** The backlog of compacted changes to free. Each applied entry adds to it. */
+  /**
+   * How many changes of compacted history are still to be freed by {@link sweep}. Each applied
+   * entry raises this number.
+   */
   #sweepBacklog = 0;
   #leaseExpiry: { readonly hashBefore: string; readonly expiredLeases: Iterator<Lease> } | null =
     null;
@@ -59,7 +63,8 @@ export class SplitWork {
 
   /**
    * Does one part of the work of applying `entry`, and returns true if there may be more (see
-   * `StateMachine.prepare`). Compacted changes from position `retainFrom` on are not freed.
+   * `StateMachine.prepare`). `retainFrom` is a position in the store's list of changes. Changes at
+   * or after that position are kept, even if they are compacted.
    */
   prepare(entry: LogEntry, retainFrom: number, workBudget: number = WORK_BUDGET_PER_PART): boolean {
     const { data } = entry;

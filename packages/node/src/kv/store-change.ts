@@ -33,9 +33,9 @@ export type PreparedTransaction = TransactionChange & { readonly run?: Transacti
 
 /**
  * The revision and time at which a transaction would be evaluated if it were applied next. A retry
- * of an applied transaction is evaluated again at the original's revision, to rebuild its reply.
- * Returns null for a retry if that revision is compacted, or if the session's stored result is not
- * a transaction's.
+ * of an applied transaction is evaluated at the same revision as the original, to rebuild the
+ * reply. Returns null if that reply cannot be rebuilt: the revision is compacted, or the session
+ * has stored the result of some other kind of command.
  */
 export function findEvaluationPoint(
   state: KvState,
@@ -187,8 +187,8 @@ function applyTransaction(
   at: EntryId,
 ): AppliedChange | StoreRefusal {
   const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRepeat: false };
-  // Skip the fast path if the transaction was evaluated in advance, because some of its writes may
-  // already have been made.
+  // Skip the fast path if evaluation began in advance (`command.run`), because that evaluation may
+  // already have made some of the transaction's writes.
   const fastPathOutcome =
     command.run === undefined ? applyConditionalWrite(state, command.transaction) : null;
   const outcome = fastPathOutcome ?? reuseOrCreateRun(state, command, start).finish();

@@ -48,8 +48,8 @@ const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
 export class WorkEstimate {
   readonly #state: KvState;
   /**
-   * The estimate stops scanning keys to measure their values when the store's running total of work
-   * reaches this number.
+   * To estimate a sort by value, this class scans keys and measures their values. That scan stops
+   * when the store's work counter (`versions.work`) reaches this limit.
    */
   readonly #workCounterLimit: number;
   /** The revision that the transaction starts from. */
@@ -69,8 +69,8 @@ export class WorkEstimate {
   readonly #allowsLargeDeletes: boolean;
   #deleteWork = 0;
   /**
-   * The total cost of the range scans for conditions and deletes. Counted only if they are exempt
-   * from the limit on scanned keys.
+   * The total cost of the range scans for conditions and deletes. It stays 0 unless
+   * `#allowsLargeDeletes` exempts those scans from the limit on scanned keys.
    */
   #unlimitedScanWork = 0;
 
@@ -89,9 +89,9 @@ export class WorkEstimate {
 
   /**
    * The part of the estimate that the leader ignores when it decides whether a write is too
-   * expensive. It consists of all deletions, plus the scans for conditions and deletes, up to the
-   * cost of `UNCHARGED_FULL_SCANS` scans of the whole store. This lets a client compare and delete
-   * a range of any size.
+   * expensive. All deletions are exempt. So are the scans for conditions and deletes, up to the
+   * cost of scanning the whole store `UNCHARGED_FULL_SCANS` times. A client can therefore compare
+   * and delete a range of any size.
    */
   get exemptWork(): number {
     if (this.#unlimitedScanWork === 0) return 0;

@@ -9,6 +9,7 @@ import { TracedCore } from "../trace/traced-core.ts";
 import { FLAWED_CORES, type MissingRule } from "./replay/flawed-core.ts";
 import type { SimulatedCue, SimulatedPage } from "./replay/simulated-cue.ts";
 
+/** The recording of one node's Raft core, since the node last started. */
 interface Trace {
   readonly bootId: string;
   /** The trace rows recorded so far, as one flat array of values. */
@@ -21,9 +22,11 @@ interface Trace {
 }
 
 /**
- * A simulated cluster that records a run for the CLI to play back. The recording is a list of cues,
- * each of which is an injected fault or the nodes' latest trace rows. Elections use no pre-vote
- * (`plainElections`). If `missingRule` is given, the nodes deliberately ignore that rule of Raft.
+ * A simulated cluster that records a run for the CLI to play back. The recording is a list of
+ * events, called cues. A cue is either an injected fault, or the trace rows that the nodes have
+ * recorded since the previous cue.
+ * Elections run without PreVote and CheckQuorum (`plainElections`). If `missingRule` is given, the
+ * nodes deliberately ignore that rule of Raft.
  */
 export class RecordingCluster extends Cluster {
   readonly #traces: ReadonlyMap<NodeId, Trace>;

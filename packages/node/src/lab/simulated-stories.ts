@@ -14,8 +14,8 @@ import type { MissingRule } from "./replay/flawed-core.ts";
 import type { SimulatedCue } from "./replay/simulated-cue.ts";
 
 /**
- * The state of all nodes at one point of a story. A story is a scripted teaching scenario. The CLI
- * describes and checks this state.
+ * The state of all nodes at one step of a story (a scripted teaching scenario). The CLI describes
+ * and checks this state.
  */
 type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"> & {
   readonly isUp: boolean;
@@ -27,9 +27,9 @@ interface SimulatedStory {
   /** A Raft core that lacks the rule that this story demonstrates. */
   readonly coreWithoutRule: typeof RaftCore;
   /**
-   * Names the omitted rule for `recordStory`, which builds its own Raft core instead of using
-   * `coreWithoutRule`. The pre-vote story needs no value here, because recorded runs always have
-   * pre-vote off.
+   * The rule that `recordStory` turns off in its own Raft core; it does not use `coreWithoutRule`.
+   * The "slow-link" story needs no value: its rule is pre-vote, which is always off in recorded
+   * runs.
    */
   readonly missingRule?: MissingRule;
   prepare(cluster: Cluster): void;
@@ -124,9 +124,9 @@ export function simulateStory(name: string, hasRule: boolean): Scene[] {
 }
 
 /**
- * Like {@link simulateStory}, but also records cues: the faults and trace rows from which the CLI
- * animates the story. `parts[0]` has the cues of the preparation, and each later part has those
- * that lead to one scene.
+ * Like {@link simulateStory}, but also records the faults and Raft trace events ("cues") that the
+ * CLI animates. `parts[0]` has the cues from `prepare`, and `parts[i + 1]` has the cues that lead
+ * to `scenes[i]`.
  */
 export function recordStory(
   name: string,

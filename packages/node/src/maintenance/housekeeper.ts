@@ -153,10 +153,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   /**
-   * False while the disk accepts no writes, or while one entry, such as a large delete, takes many
-   * steps to apply. A lease keep-alive may then get no reply, and a client that awaits the reply
-   * sends no further ones. The cluster clock, by which leases expire, must therefore treat that
-   * time as an outage.
+   * Whether writes are making progress. False while the disk accepts no writes, or while one entry,
+   * such as a large delete, takes many steps to apply. Clients may then be unable to renew their
+   * leases, because they wait for each keep-alive's reply before they send the next. So the cluster
+   * clock, by which leases expire, must treat that time as an outage.
    */
   #isServingWrites({ lastApplied, snapshotIndex }: RaftView): boolean {
     const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;
@@ -168,11 +168,12 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #proposeUpgradeIfAllowed({ origin, currentTerm }: RaftView): void {
     const { store, roster, upgradeHold } = this.#node;
     if (origin === null || this.#isProposing || upgradeHold?.isHeld === true) return;
-    // An operator's hold on upgrades does not apply to a new cluster. A store may look new until
-    // this leader has applied its log, so wait for that.
+    // An operator can block automatic upgrades (`heldLevel` above 0), but `isHeld` ignores that for
+    // a new store. An old store may also look new until this leader has applied its log, so wait
+    // until then.
     if ((upgradeHold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
-    // `origin` is the unique id of the cluster's history. A cluster has one only if every member
-    // supports level 2, so that level is always safe here.
+    // Level 2 is always safe here. The cluster has an `origin` (the unique id of its history),
+    // which it gets only if every member supports level 2.
     const level = Math.max(2, roster.supportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
   }

@@ -21,12 +21,12 @@ interface Sample {
 }
 
 /**
- * Decides up to which revision a leader compacts the history. A revision is normally kept for
- * `history-ms`, and so are the last `history-revisions` revisions. Three size limits can compact it
- * earlier:
+ * Decides up to which revision a leader compacts the history. A revision is normally kept while it
+ * is younger than `history-ms`, or among the last `history-revisions` revisions. It can be
+ * compacted earlier if one of three size limits is exceeded:
  * - Quota: the store, including its history, is over its quota.
- * - Margin: the puts made since that revision are larger than the live data plus an allowance,
- * called the margin.
+ * - Margin: the total size of the puts since that revision exceeds the size of the live data by
+ * more than a margin.
  * - Bytes limit: the old versions are larger than `history-bytes`.
  * See docs/internals/decisions/0050-history-is-measured-in-puts.md.
  */
@@ -48,7 +48,10 @@ export class RevisionRetention {
     this.#clock = clock;
   }
 
-  /** The limit that made this node compact revisions that `history-ms` would still keep, or null. */
+  /**
+   * The size limit that made this node compact revisions younger than `history-ms`. Null if none
+   * did.
+   */
   get shortenedBy(): HistoryLimit | null {
     const compaction = this.#lastSizeCompaction;
     const { historyMs } = this.#limits;
@@ -133,9 +136,9 @@ export class RevisionRetention {
 
   /**
    * The oldest revision that `history-bytes` allows keeping. If that setting is absent, a default
-   * limit applies, but only to revisions older than `history-ms`. The default is needed because a
-   * mass delete is a single revision. In an idle store it would stay among the last
-   * `history-revisions` forever, and its deleted values would never be freed.
+   * limit applies, but only to revisions older than `history-ms`.
+   * Without the default, an idle store would never free the values of a mass delete. That delete is
+   * a single revision, so it would stay among the last `history-revisions` revisions forever.
    */
   #oldestByBytesLimit(): number {
     const { servesEtcd, compactRevision, oldVersions } = this.#store;
@@ -178,7 +181,10 @@ const CHANGES_PER_CALL_MAX = 131_072;
 /** The bytes attributed to the change that created `version`. */
 type SizeOf = (store: OldVersions, version: number) => number;
 
-/** A partial sum: the changes from `start` to `next` total `bytes`. */
+/**
+ * The progress of a scan. `bytes` is the total size of the changes from position `start` up to, but
+ * excluding, `next`.
+ */
 interface Scan {
   readonly start: number;
   next: number;

@@ -14,16 +14,14 @@ interface Dependencies extends ServiceDependencies {
 }
 
 /**
- * Transfers leadership to a voter that can write, if this leader's disk is full or its application
- * is loading a snapshot. A node in that state may have the whole log and win elections, but cannot
- * serve clients.
- *
- * The Raft core's own check is not enough: it makes a leader step down only when a log write hangs.
- * But if a checkpoint or a snapshot discovers the full disk first, the leader refuses client
- * writes, and so never attempts a log write.
- *
- * If every voter's disk is full, the leader stays: it still serves reads, and the voters might be
- * unable to persist their votes.
+ * Transfers leadership to a voter that can write, if this leader's disk is full or its state
+ * machine is loading a snapshot. A node in that state may have the whole log and win elections, but
+ * cannot serve clients.
+ * The Raft core makes a leader step down when a log write hangs, but that is not enough. If writing
+ * a checkpoint or a snapshot reveals the full disk first, the leader starts refusing client writes.
+ * It then makes no log write that could hang.
+ * If every voter's disk is full, this node remains leader: it still serves reads, and the voters
+ * might be unable to persist their votes.
  */
 export class UnfitLeaderHandOver {
   readonly #node: Dependencies;
@@ -73,13 +71,16 @@ export class UnfitLeaderHandOver {
     return disk.state() === "full" || store.isLoading;
   }
 
-  /** The voters take turns, so one that cannot win an election does not block the others. */
+  /**
+   * Tries to transfer leadership to the next active voter, round-robin. That way a voter that
+   * cannot win an election is not chosen every time.
+   */
   #tryNextVoter(): void {
     const { forwarder, driver } = this.#node;
     if (!this.#shouldHandOver()) return forwarder.release(this.#statusRequestContext);
     const { peers, configuration, transferTarget } = driver.view();
-    // Wait for the transfer in progress. A second transfer would be refused, and its target would
-    // lose its turn.
+    // Wait for the transfer in progress. Another attempt now would be refused, and would skip a
+    // voter in the round-robin order.
     if (transferTarget !== null) return;
     const activeVoters = peers.filter(
       ({ id, recentlyActive }) => recentlyActive && configuration.voters.includes(id),

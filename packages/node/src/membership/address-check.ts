@@ -4,7 +4,7 @@ import { isSameServer } from "../transport/same-server.ts";
 import type { NewAddress } from "./member-plan.ts";
 import type { ProbeResult } from "./member-probe.ts";
 
-/** Whether a member may be given an address, based on what responds there. */
+/** Whether an address may be assigned to a member, judged by probing the address. */
 export type AddressCheckResult =
   /** `steps` are additional notes for the operator. */
   | { readonly kind: "fine"; readonly steps: readonly string[] }
@@ -24,18 +24,18 @@ export interface AddressCheckInput {
   readonly knownIdentity: PeerBoot | null;
   readonly force: boolean;
   /**
-   * Whether the cluster has an origin: a unique id by which members tell another cluster's data
-   * from their own. If it has none yet, a new server must be running, and report that it has no
-   * data, before it is added.
+   * Whether the cluster has an origin: a unique id that lets members detect data from another
+   * cluster. Without an origin, a new server can be added only if it is running and reports that it
+   * has no data.
    */
   readonly hasOrigin: boolean;
 }
 
 /**
- * Validates an address before it is proposed. If nothing responds there, the address can still be
- * accepted for a new member, which may be started later. For a member that is moving, that needs
- * `force`. If another server responds there, the address is always refused: that server would
- * receive messages meant for this member.
+ * Validates a member's new address before it is proposed. If nothing responds there, the address
+ * can still be accepted for a new member, which may be started later. Moving an existing member to
+ * an address that does not respond requires `force`. If another server responds there, the address
+ * is always refused: that server would receive messages meant for this member.
  */
 export function checkAddress(newAddress: NewAddress, input: AddressCheckInput): AddressCheckResult {
   const { probeResult, knownIdentity, force, hasOrigin } = input;

@@ -25,8 +25,8 @@ interface Dependencies extends Replica {
 interface AddressMismatch {
   readonly bootId: string;
   /**
-   * Since when the member has responded only at its advertised address. Null if that has not been
-   * observed.
+   * When probes began to fail at the configured address while succeeding at the advertised address.
+   * Null if that has not been observed.
    */
   failingSinceMs: number | null;
   nextCheckMs: number;
@@ -164,8 +164,8 @@ export class AddressUpdater {
   }
 
   /**
-   * The boot id and address that `id` advertises. For a peer, `callOf` supplies them from the Hello
-   * of its inbound connection. Null if the peer is not connected.
+   * The address that member `id` advertises, and its boot id, which changes at every restart. A
+   * peer sends both in its Hello when it dials this node. Null if the peer is not connected.
    */
   #advertisementOf(id: NodeId): Pick<Hello, "bootId" | "advertiseAddress"> | null {
     const { identity, transport } = this.#node;

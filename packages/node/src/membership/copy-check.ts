@@ -103,9 +103,10 @@ export class CopyCheck {
     const loss = standing === undefined ? null : describeLoss(this.acknowledgedBy(from), standing);
     if (loss !== null) return loss;
     const refusedCopy = readRefusedCopy(this.#node.directory, from);
-    // Reverting a disk can also bring back an old Quorate release. Such a process does not remember
-    // being refused, and sends no `standing` that would reveal its data loss. So once a copy has
-    // been refused, also refuse a hello without `standing`.
+    // Reverting a disk can also bring back an old Quorate release. A process of that release does
+    // not remember being refused, and sends no `standing` that would reveal its data loss. So after
+    // refusing a copy, refuse any hello without `standing`, until a later start of the member is
+    // recorded.
     if (
       standing === undefined &&
       recordedBootNumber > 0 &&

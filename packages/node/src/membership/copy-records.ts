@@ -10,16 +10,20 @@ import type { NodeDirectory } from "./replica.ts";
 
 const EXCLUDED_ROW = "(excluded)";
 
-/** The last process that this node refused for running on a copy of a member's data directory. */
+/**
+ * The last process that this node refused because it ran on a copy of a member's data directory.
+ * "The member" below is the original.
+ */
 export interface RefusedCopy {
   readonly bootId: string;
   /** The term, vote and log position that the member had acknowledged at the time of the refusal. */
   readonly acknowledged: Acknowledged;
   /**
-   * The member's boot number (the count of its starts), as recorded at the time of the refusal.
-   * Until a later start is recorded, the member's handshakes must report its term and log position,
-   * to show that they do not come from the copy. 0 turns that requirement off, for an original
-   * member whose release is too old to report them.
+   * How many times the member was known to have started when the copy was refused. Until a later
+   * start is recorded, a handshake in the member's name could come from the copy. So it must
+   * include a term and log position, to be compared with `acknowledged`.
+   * The value 0 waives this requirement. It is used if the member's release is too old to send a
+   * term and log position.
    */
   readonly bootNumber: number;
 }

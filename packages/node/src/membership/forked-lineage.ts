@@ -12,9 +12,10 @@ const QUORUM_WAIT_MS = 3000;
 const QUORUM_RETRY_MS = 100;
 
 /**
- * The history that a node has applied: its epochs and its current revision. Each new leader begins
- * an epoch by committing a random id. Epochs are numbered consecutively, so two nodes with
- * different ids for the same number have diverged.
+ * The history that a node has applied: its epochs and its current revision. An epoch is one
+ * leader's part of the history, and begins when that leader commits a random id. Epochs are
+ * numbered consecutively. If two nodes have different ids for the same epoch number, their
+ * histories have forked.
  */
 export interface AppliedHistory {
   readonly epochs: readonly Epoch[];
@@ -26,9 +27,9 @@ interface Dependencies extends Replica {
 }
 
 /**
- * Refuses connections between two members whose committed histories have diverged, as when one runs
- * on a copied data directory. If they connected, Raft would let the longer log or the higher term
- * win, even if that is the history without a quorum
+ * Refuses connections between two members whose committed histories have forked, as when a member
+ * runs on a copied data directory. If they connected, Raft would let the side with the longer log
+ * or the higher term overwrite the other, even if the other side has the quorum
  * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class ForkCheck {
@@ -48,8 +49,8 @@ export class ForkCheck {
   check(peer: Hello): HelloRefused | null {
     const { identity, store, driver } = this.#node;
     const forkRevision = findForkRevision(store, peer);
-    // A peer with a different `origin` belongs to another cluster, or to this one from before or
-    // after a restore. Leave it to `Admission`, which refuses it with a more accurate reason.
+    // `origin` is an id that a cluster gets when it is created, and that changes at each restore.
+    // If the peer's origin differs, `Admission` refuses the peer with a more accurate reason.
     if (forkRevision === null || peer.origin !== driver.view().origin?.id) return null;
     const forkDescription = `${peer.from} continues differently after revision ${forkRevision}`;
     this.#stopIfSuperseded(peer, `${forkDescription}, and this node has reached ${store.revision}`);
@@ -74,8 +75,8 @@ export class ForkCheck {
     const peerConfigAheadBy = (configurationIndex ?? 0) - ownView.configurationIndex;
     const { voters, votersOutgoing } = ownView.configuration;
     // This node believes that it is the only voter, but the peer has a newer configuration. So this
-    // node's disk was reverted to before the cluster grew. A quorum check would always pass for a
-    // sole voter, so the node withdraws from Raft without one.
+    // node's disk was reverted to before the cluster grew. The node withdraws from Raft at once. A
+    // quorum check would be useless, because a sole voter always passes it.
     if (
       peerConfigAheadBy > 0 &&
       [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)

@@ -18,15 +18,16 @@ import type { UpgradeHold } from "./upgrade-hold.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
 /**
- * The most peers that a hello message lists in a handshake with a client. A client normally
- * recognizes its cluster by the origin, which is the unique id of the cluster's history. The client
- * needs the list of peers only while it knows no origin.
+ * The maximum number of peers listed in a hello message to a client. A client normally recognizes
+ * its cluster by the origin. That is the unique id of a lineage: the cluster's history since a
+ * bootstrap, restore or recovery. Until the cluster has an origin, the client recognizes it by this
+ * list of peers.
  */
 const PEERS_FOR_CLIENTS_MAX = 16;
 /**
- * A hello also lists epochs. An epoch marks one leader's part of the history, so that two histories
- * can be compared. With this many epochs, the hello omits the peers in order to fit in a frame.
- * Clients do not need the peers then, because a cluster that has had so many leaders has an origin.
+ * When a hello to a client lists this many epochs, it omits the peers in order to fit in a frame.
+ * An epoch identifies one leader's part of the history. A cluster that has had this many leaders
+ * already has an origin, so clients do not need the peers.
  */
 const OMIT_PEERS_AT_EPOCH_COUNT = 32;
 
@@ -37,8 +38,9 @@ interface HandshakeCallbacks {
    */
   readonly onSuperseded: (replacement: Replacement) => void;
   /**
-   * Called if this node is on the losing side of a fork: a peer's committed history lacks changes
-   * that this node has applied, and the peer's side has a leader.
+   * Called if this node's committed history has forked from a peer's, and this node must give way.
+   * That is the case if the peer's history lacks changes that this node has applied, and the peer
+   * has a leader.
    */
   readonly onLosingFork: (evidence: string) => void;
 }
@@ -48,7 +50,7 @@ interface Dependencies extends Replica {
   readonly upgradeGuard: UpgradeGuard;
   /**
    * Keeps the data format at its current version until an operator finishes the upgrade. Members
-   * pass this on in their hellos.
+   * tell each other in their hellos that the upgrade is on hold.
    */
   readonly upgradeHold: UpgradeHold;
   /**
@@ -87,9 +89,9 @@ export class Handshakes {
    */
   #isReportedRetired = false;
   /**
-   * A lineage identifies the cluster history that a node belongs to. A new node with an empty log
-   * adopts the lineage of the first leader that sends it entries. This flag turns false once the
-   * node is seen to have entries or a lineage, so that later messages skip the check.
+   * A new node with an empty log adopts the lineage of the first leader that sends it entries. This
+   * flag turns false once the node is seen to have entries or a lineage, so that later messages
+   * skip the check.
    */
   #mayAdoptLineage = true;
   #isClusterSuperseded = false;
@@ -118,7 +120,10 @@ export class Handshakes {
     this.#forkCheck = new ForkCheck(node, callbacks.onLosingFork);
   }
 
-  /** The hello for the peer `to`, or for an inbound connection (null). */
+  /**
+   * Builds this node's hello. `to` is the peer being dialed, or null when replying on an inbound
+   * connection.
+   */
   hello(to: NodeId | null, bulk: boolean): Hello {
     const { etcdUrl } = this.#node;
     const acquaintances = this.#peersIfBootstrapping()?.knownNodes ?? this.#expectedIncarnation(to);
@@ -314,10 +319,11 @@ export class Handshakes {
   }
 
   /**
-   * The data directory id that this node has recorded for `peer`, to send in the hello.
-   * The peer may have been wiped since, and be bootstrapping a new cluster with the same member
-   * names. The outdated id shows it that this node belongs to the old cluster. Without it, the peer
-   * would record this node as a member, and later refuse the new cluster's node of the same name.
+   * The data directory id that this node has recorded for `peer`, to send in the hello. This
+   * matters if the peer has been wiped, and is bootstrapping a new cluster with the same member
+   * names. On seeing its former id, the peer knows that this node belongs to the old cluster.
+   * Otherwise the peer would record this node as a member, and later refuse the new cluster's node
+   * of the same name.
    */
   #expectedIncarnation(peer: NodeId | null): readonly Founder[] | null {
     const storedIdentity = peer === null ? null : this.#node.directory.peerIdentity(peer);
@@ -344,7 +350,10 @@ export class Handshakes {
     });
   }
 
-  /** Null once the cluster is established, and its lineage determines who belongs to it. */
+  /**
+   * The peers met so far, while a new cluster is still forming. Null once the cluster has an
+   * origin, or this node has restarted.
+   */
   #peersIfBootstrapping(): BootstrapPeers | null {
     const { directory, driver } = this.#node;
     const isNew = directory.identity.bootNumber === 1 && driver.view().origin === null;

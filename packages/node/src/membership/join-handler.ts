@@ -27,10 +27,12 @@ type Blocker = string | { readonly forOperator: string };
 type JoinStep = MembersChange | Blocker | null;
 
 /**
- * Handles Join requests on the leader. A node that joins by itself uses its name plus a suffix as
- * its id, such as `n1.3fa9c2`. If a silent member has the same name, the new node replaces it.
- * Each request advances the join by one ordinary membership change. That change is chosen from the
- * current configuration alone, so any leader can continue what another began.
+ * Handles Join requests on the leader. A node that joins automatically uses its name plus a join
+ * suffix as its id, such as `n1.3fa9c2`. If a member with the same name has stopped responding, the
+ * new node replaces that member.
+ * The node repeats its request, and each request advances the join by one ordinary membership
+ * change. That change is chosen from the current configuration alone, so a new leader can continue
+ * the join.
  */
 export class JoinHandler {
   readonly #node: Dependencies;
@@ -67,15 +69,15 @@ export class JoinHandler {
   }
 
   /**
-   * Removes a learner that was added to replace a member, but is no longer needed. Such a learner
-   * is left behind when a member's volume is mounted late: the node first joins as an empty
-   * replacement, and then returns as the original member.
+   * Removes a learner that was added to replace a member, but is no longer needed. This happens if
+   * a node starts before its data volume is mounted. The node finds no data, and joins as a new
+   * learner. When it later starts with its volume, it is the original member again, and the learner
+   * is left over.
    */
   #removeAbandonedLearner(): void {
     const { configuration } = this.#node.driver.view();
-    // Whether the original `member` is back, so that `learner` is no longer needed. That is enough
-    // to remove a provisional learner, which no operator has confirmed. Any other learner must also
-    // have the same address as `member`.
+    // `learner` is redundant if the original `member` responds again, and one of two things holds:
+    // no operator has confirmed the replacement (it is provisional), or both have the same address.
     const makesRedundant = (member: NodeId, learner: NodeId): boolean =>
       this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||

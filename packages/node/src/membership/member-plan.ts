@@ -19,7 +19,10 @@ export interface MemberChangePlan {
    * Otherwise null.
    */
   readonly pendingReplacement: Replacement | null;
-  /** A new address, which is probed before the change is proposed. */
+  /**
+   * The address that the change introduces, if any. The leader probes it (tries to connect) before
+   * proposing the change.
+   */
   readonly newAddress: NewAddress | null;
 }
 
@@ -47,8 +50,8 @@ export interface NewAddress {
 export type Addresses = ReadonlyMap<NodeId, string>;
 
 /**
- * Plans `change`, or returns the reason why it is invalid. `options.known` holds every member's
- * address.
+ * Plans `change`, or returns the reason why it is invalid. `options.knownAddresses` holds every
+ * member's address.
  */
 export function planChange(
   view: RaftView,
@@ -188,11 +191,11 @@ function planAddressUpdate(
 }
 
 /**
- * Plans the next step of a replacement: add `withId` as a learner, or, once it has caught up, swap
- * it for `id`.
+ * Plans the next step of a replacement. The first step adds `withId` as a learner. Once that
+ * learner has caught up, the second step swaps it for `id`.
  * @param leaderKnowledge `knownAddresses` holds every member's address. `hasCaughtUp` says that the
- * new member recently had every committed entry. That is enough, because under continuous writes it
- * may always be slightly behind the commit index.
+ * new member recently had every committed entry. It need not have them all right now, because under
+ * continuous writes it may always be slightly behind.
  */
 export function planReplace(
   view: RaftView,
@@ -261,8 +264,8 @@ function checkAddressFormat(text: string): string | null {
 }
 
 /**
- * Rejects a loopback address if other members are on other machines: only its own machine can reach
- * it.
+ * Rejects a loopback address if some member is on another machine, because that member could not
+ * reach the address.
  */
 function checkLoopback(id: NodeId, text: string, knownAddresses: Addresses): string | null {
   if (!isLoopback(text)) return null;

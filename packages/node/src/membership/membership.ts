@@ -48,9 +48,10 @@ interface Dependencies extends Replica {
 
 /**
  * Turns an operator's requests into configurations, one step at a time (Raft §6, Diss. ch. 4). A
- * replacement has two steps: the new member catches up as a learner, then replaces the old one in a
- * single joint change, so the quorum never grows. Only this leader remembers the second step. If
- * the request is repeated, another leader continues from the current configuration.
+ * replacement has two steps. First the new member catches up as a learner. Then it replaces the old
+ * member in a single joint change, so the quorum never grows. The pending second step is kept only
+ * in this leader's memory. After a leader change, the request must be repeated, and the new leader
+ * then continues from the current configuration.
  */
 export class Membership {
   readonly #node: Dependencies;
@@ -62,11 +63,12 @@ export class Membership {
   }
 
   /**
-   * Changes the membership, and calls `done` once, now or later. Pass `getAbortReason` only for a
-   * change that the cluster makes automatically. If it returns a reason before a replacement's
-   * second step, the replacement is abandoned. An automatic replacement can be an accident, as when
-   * a host boots without its data volume. The new member therefore stays "provisional" until an
-   * operator confirms it.
+   * Changes the membership, and calls `done` once, now or later. A member that replaces another
+   * automatically is "provisional" until an operator confirms it. The reason is that such a
+   * replacement can be an accident, as when a host boots without its data volume.
+   * @param getAbortReason Pass it only for a change that the cluster makes automatically. It is
+   * called before a replacement's second step. If it returns a reason, the replacement is
+   * abandoned.
    */
   change(
     changeRequest: ChangeMembersRequest,
@@ -89,7 +91,7 @@ export class Membership {
     );
   }
 
-  /** Whether `id` is the new member of a pending replacement, which completes once it has caught up. */
+  /** Whether a replacement is waiting for its new member `id` to catch up. */
   isReplacingWith(id: NodeId): boolean {
     return this.#pendingReplacement?.withId === id;
   }
@@ -103,8 +105,8 @@ export class Membership {
       return;
     }
     if (isReplacementComplete(view.configuration, this.#pendingReplacement)) {
-      // A repeated request has completed the replacement. Wait until its entry is committed,
-      // because it can still be lost.
+      // The same request was sent again, and that second call completed the replacement. Report
+      // success only once the new configuration is committed, because until then it can be lost.
       if (view.configurationIndex <= view.commitIndex) this.#endReplacement(null);
       return;
     }
@@ -235,10 +237,10 @@ export class Membership {
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
-    // Mark `id` as confirmed, unless it is provisional and the change is automatic. Members that
-    // join automatically get ids like `n1.3fa2c9`: a name and a suffix. An unconfirmed member is
-    // provisional if another current or former member has the same name. So even the first `n1`
-    // needs the mark, or it would become provisional when a second `n1` joined.
+    // Mark `id` as confirmed, except that only an operator may confirm a provisional member. A
+    // member that replaces nobody needs the mark too. `isProvisional` is true for an unconfirmed id
+    // that shares its name with another current or former member. So without the mark, `n1.3fa2c9`
+    // would become provisional as soon as its replacement `n1.77b0e4` joined.
     const isAutomatic = request.getAbortReason !== null;
     if (isAutomatic && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };

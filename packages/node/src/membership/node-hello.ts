@@ -53,8 +53,8 @@ const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
 /** What the sender of a hello has learned from its handshakes. */
 export interface HelloSender {
   /**
-   * The origin that the sender adopted when it joined with an empty log, or null. An origin is the
-   * unique id of a cluster's history.
+   * The id of the cluster's history (its "origin"), which the sender adopted when it joined with an
+   * empty log. Null if it adopted none.
    */
   readonly joinedOriginId: OriginId | null;
   /**
@@ -65,8 +65,8 @@ export interface HelloSender {
 }
 
 /**
- * Builds the hello for the peer `to`, or for an inbound connection (null). `isSnapshotConnection`
- * marks a connection that carries snapshots.
+ * Builds the hello for a connection. `to` is the peer being dialed, or null for an inbound
+ * connection. `isSnapshotConnection` marks a connection that carries snapshots.
  */
 export function createHello(
   node: Replica,
@@ -93,10 +93,10 @@ export function createHello(
 }
 
 /**
- * Drops the oldest `epochs` until the hello fits in a frame. An epoch marks one leader's tenure,
- * and the receiver compares epochs to detect diverged histories. Dropping some is harmless: the
- * receiver compares fewer, as if the sender had discarded them already. It is needed only if names
- * and addresses are very long.
+ * Drops the oldest `epochs` until the hello fits in a frame. A hello is too large only if names and
+ * addresses are very long.
+ * An epoch marks one leader's tenure, and the receiver compares epochs to detect diverged
+ * histories. Dropping old epochs is harmless: the receiver just has fewer to compare.
  */
 export function dropEpochsToFit(hello: Hello): Hello {
   const { epochs = [] } = hello;

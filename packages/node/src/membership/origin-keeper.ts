@@ -6,8 +6,8 @@ import { allMembers } from "../raft/index.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
 /**
- * The dependencies of {@link OriginKeeper}, which gives the cluster its origin: a unique id for its
- * history.
+ * The dependencies of {@link OriginKeeper}, which gives the cluster an origin. The origin is a
+ * unique identity that tells this cluster's log from the log of any other cluster.
  */
 export interface OriginKeeperOptions {
   readonly nodeId: NodeId;
@@ -28,12 +28,12 @@ export interface OriginKeeperOptions {
 }
 
 /**
- * Makes the leader propose an origin if the cluster has none. An origin holds a random id for the
- * cluster's history. It also lists the `founders`, who are the members when it is proposed, with
- * their data directory ids.
- * Early builds of version 0.1 do not know origins. They would drop the origin when they take a
- * snapshot or lead a membership change. So the leader waits until every member is connected and has
- * declared support for origins.
+ * Makes the leader propose an origin if the cluster has none. An origin consists of a random id and
+ * a list of `founders`. The founders are the members at the time of the proposal, each with the id
+ * of its data directory.
+ * Early builds of version 0.1 do not support origins. Such a build would drop the origin when it
+ * takes a snapshot or leads a membership change. So the leader waits until every member is
+ * connected and has declared support for origins.
  */
 export class OriginKeeper implements DriverObserver {
   readonly #options: OriginKeeperOptions;

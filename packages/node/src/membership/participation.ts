@@ -57,11 +57,12 @@ export class Participation {
   }
 
   /**
-   * Checks a peer's reply to our hello, which states what this node once acknowledged to that peer.
-   * If this node's term, vote or log is now behind that, it has lost data, and excludes itself.
-   * The peer cannot make this check. A hello with outdated values may just have been delayed. The
-   * boot id does not settle that, because a virtual machine keeps its boot id when it is restored
-   * from a memory snapshot.
+   * Excludes this node if a peer's reply to our hello shows that we have lost data. The reply's
+   * `acknowledged` is the term, vote and log index that we once acknowledged to that peer. If our
+   * state is now behind those values, data was lost.
+   * The peer cannot decide this from our hello, because a hello with old values may just have been
+   * delayed. Nor can the peer look for a new boot id: a virtual machine that is restored from a
+   * memory snapshot loses data, but keeps its boot id.
    */
   excludeSelfIfDataLost({ acknowledged }: Hello): void {
     const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);

@@ -1,10 +1,10 @@
 /*
- * A node that starts with an empty data directory can join as a new member, replacing its former
- * self. That is right if its disk was lost. But its volume may just not be mounted, and the new
- * member then stores its data on the root disk. Mounting the volume later hides that data, so the
- * new member vanishes, and the removed member's data is back. A replacement is therefore
- * "provisional" until an operator confirms it
- * (docs/internals/decisions/0029-founding-is-an-act.md).
+ * A node that starts with an empty data directory can join as a new member, which replaces the
+ * member that the node was before. That is right if its disk was lost. But the directory may be
+ * empty only because its volume is not mounted. The new member then stores its data on the root
+ * disk. If the volume is mounted later, it hides that data: the new member is lost, and the node
+ * has the replaced member's data again. A replacement is therefore "provisional" until an operator
+ * confirms it (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 import type { Configuration, NodeId } from "@quorate/wire";
 import { isProvisional, nameOfMember } from "@quorate/wire";

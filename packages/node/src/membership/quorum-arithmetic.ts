@@ -41,9 +41,8 @@ export function describeQuorum(
   const after = countVotes(voters, respondingIds, lagging, newcomers);
   const areVotersChanging = !sameVoters(view.configuration.voters, voters);
   if (!areVotersChanging) {
-    // The voters stay the same, so count lagging voters as healthy. Otherwise their lag could get
-    // the change refused, although the change, such as a corrected address, may be what fixes the
-    // lag.
+    // The voters stay the same, so count lagging voters as healthy. Otherwise their lag could block
+    // the very change that would fix it, such as correcting an address.
     const toleranceAfter = before.tolerance + lagging.length;
     return { lines: [`votes: ${before.text}`], votesAfterText: before.text, toleranceAfter };
   }

@@ -24,11 +24,14 @@ export interface NodeDirectory extends Storage {
   /** The member addresses that this node was started with. */
   readonly addresses: ReadonlyMap<NodeId, string>;
   /**
-   * The recorded identity of the peer's data directory and process, or null if the peer was never
-   * recorded.
+   * What {@link rememberPeer} recorded about the peer: the ids of its data directory and of its
+   * process. Null if nothing was recorded.
    */
   peerIdentity(id: NodeId): PeerBoot | null;
-  /** Durable when `done` is called. */
+  /**
+   * Records the ids of the peer's data directory and process. Calls `done` once the record is
+   * durable.
+   */
   rememberPeer(id: NodeId, peerBoot: PeerBoot, done: () => void): void;
   /**
    * Raises the directory's required store level, which is its data format version. From now on,
@@ -45,10 +48,10 @@ export interface NodeDirectory extends Storage {
   /** Calls `onLost` once if a file is lost beyond repair. No write completes after that. */
   whenLost?(onLost: (loss: string) => void): void;
   /**
-   * Reports the loss and repair of the snapshot file. If only that file is lost, `onChange` gets a
-   * description of the loss. It gets null once a snapshot at the same or a later index has durably
-   * replaced the file. Between the two calls, writes still complete, but the node must not
-   * acknowledge them.
+   * Registers a callback for when the snapshot file is lost, but the other files are intact.
+   * `onChange` is first called with a description of the loss. It is called again with null once a
+   * snapshot at the same or a later index has durably replaced the file. Between the two calls,
+   * writes still complete, but the node must not acknowledge them.
    */
   whenSnapshotLost?(onChange: (loss: string | null) => void): void;
 }
@@ -73,9 +76,9 @@ export interface NodeEnvironment {
 }
 
 /**
- * The lowest-level components of a running node, which the higher-level ones call directly.
- * `NodeAssembly` creates them one by one. A constructor that receives this object may therefore use
- * only the fields that were created before it.
+ * The basic components of a running node, which its other components call directly. `NodeAssembly`
+ * fills in the fields one by one, and passes the unfinished object to each component's constructor.
+ * So a constructor may use only the components that were created earlier.
  */
 export interface Replica extends NodeEnvironment {
   readonly security: PortSecurity;

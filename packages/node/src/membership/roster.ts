@@ -37,8 +37,8 @@ export class Roster {
   }
 
   /**
-   * Connects this node to every other member whose address is known. In `told`, the transport also
-   * gets each peer's address from this node's startup options.
+   * Connects this node to every other member whose address is known. The field `told` is the peer's
+   * address according to this node's startup options.
    */
   connect(view: LiveView, retired: readonly NodeId[]): void {
     const { identity, security, transport } = this.#node;
@@ -51,8 +51,8 @@ export class Roster {
   }
 
   /**
-   * The highest store level that each member supports. A peer reports its level in the Hello with
-   * which it answers when this node dials it.
+   * The highest store level that each member supports. When this node dials a peer, the peer
+   * replies with a Hello that includes its level.
    */
   levels(): MemberLevels {
     const { identity, transport } = this.#node;

@@ -7,8 +7,8 @@ const LOG_THRESHOLD_MS = 1000;
 
 /**
  * Reports when a restarted node has reapplied the entries that it knew to be committed. The node
- * waits for this before it connects to its peers. Connecting nodes compare their stores' histories
- * to detect divergence, and a partly replayed store could hide a divergence.
+ * waits for this before it connects to its peers. When two nodes connect, they compare their
+ * stores' histories, and a partly replayed store could hide a divergence.
  */
 export class StartupReplay {
   readonly #clock: Clock;

@@ -32,8 +32,8 @@ export class UpgradeGuard {
   }
 
   /**
-   * Call before a message is sent. Watching the storage is not enough, because a leader sends its
-   * entries before it stores them.
+   * Call before a message is sent, to look for an `upgrade` entry in it. The check in
+   * {@link wrapStorage} is not enough, because a leader sends its entries before it stores them.
    */
   beforeSend(message: RaftMessage): void {
     if (message.type === "AppendEntries" && this.#scanForUpgrades(message.entries)) {

@@ -6,9 +6,9 @@ import type { NodeEnvironment } from "./replica.ts";
 import type { Roster } from "./roster.ts";
 
 /**
- * An {@link UpgradeHold} is persisted in the table of peers, as a fake peer with this id. The row's
- * `bootNumber` stores the data format version that the hold blocks. No real node can have this id,
- * so earlier releases ignore the row.
+ * An {@link UpgradeHold}, which blocks an automatic upgrade of the data format, is saved in the
+ * table of peers as a fake peer with this id. The row's `bootNumber` stores the blocked format
+ * version. No real node can have this id, so earlier releases ignore the row.
  */
 const HOLD_FAKE_PEER_ID = "(hold)";
 
@@ -31,25 +31,24 @@ export class UpgradeHold {
     this.#node = node;
   }
 
-  /** The level that only an operator may enable, or 0. */
+  /** The level that the hold blocks until an operator enables it. 0 if there is no hold. */
   get heldLevel(): number {
     return Math.max(this.#node.config.holdUpgrades ? NEWEST_LEVEL : 0, this.#recordedLevel);
   }
 
   get isHeld(): boolean {
     const { store, config } = this.#node;
-    // A hold applies only to an upgraded cluster, never to a new one. Level 1 means a new store.
-    // Level 2 is ambiguous: a new store may stay there while an initial member is down, but a store
-    // from release 0.1 is also at level 2. That release has no `auto-join`, so level 2 counts as
-    // new only if `auto-join` is set.
+    // A hold applies only to an upgraded cluster, never to a new cluster. Level 1 means a new
+    // store. Level 2 can mean either a new store that is waiting for an initial member to come up,
+    // or a store written by release 0.1. That release has no `auto-join` setting, so a level 2
+    // store is known to be new only if `auto-join` is set.
     const isNewCluster = store.level <= (config.autoJoin ? 2 : 1);
     return !isNewCluster && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
   }
 
   /**
-   * The level that the store will reach without an operator. A request may need a higher level than
-   * the store has now. Such a request waits for the automatic upgrade only if it needs no more than
-   * the level returned here.
+   * The level that the store will reach through automatic upgrades. A request that needs a level up
+   * to this one can wait for the upgrade. A request that needs a higher level does not wait.
    */
   get expectedLevel(): StoreLevel {
     return this.isHeld ? this.#node.store.level : this.#node.roster.supportedLevel();

@@ -9,9 +9,9 @@ type Counter = Prometheus.Counter<string>;
 type Histogram = Prometheus.Histogram<string>;
 
 /**
- * Histogram bucket bounds, in seconds. Each alert threshold is one of the bounds. Prometheus
- * estimates quantiles by interpolating within a bucket, so a threshold inside a bucket could
- * trigger its alert wrongly.
+ * Histogram bucket bounds, in seconds. They include every latency threshold in the alert rules that
+ * ship with Quorate. Prometheus estimates quantiles by interpolating within a bucket, so a
+ * threshold between two bounds could cause a false alert.
  */
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.3, 1, 2.5, 10];
 

@@ -8,8 +8,8 @@ import { sourceKey } from "../service/access/source-key.ts";
 import type { Log } from "../reports/log.ts";
 
 /**
- * The limit on open HTTP connections. It is low because their file descriptors come out of the
- * reserve that the node keeps for itself.
+ * The limit on open HTTP connections. The node sets aside a few file descriptors for its own use.
+ * These connections use the same descriptors, so the limit is low.
  */
 export const HTTP_CONNECTIONS_MAX = 32;
 /** Covers a connection's whole lifetime: its single request and the reply. */

@@ -104,7 +104,10 @@ const STORE_AND_DISK_METRICS: readonly StateMetric<MemberState>[] = [
   ],
 ];
 
-/** The metrics that only a member has. They are sizes and counts: none names a key or a user. */
+/**
+ * The metrics that a node reports only once it is a cluster member. They are sizes and counts, and
+ * never reveal a key or a user name.
+ */
 export const MEMBER_METRICS: readonly StateMetric<MemberState>[] = [
   ...RAFT_METRICS,
   ...STORE_AND_DISK_METRICS,

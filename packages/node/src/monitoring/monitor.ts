@@ -32,13 +32,13 @@ export interface MonitorOptions {
 }
 
 /**
- * Loads the HTTP and Prometheus libraries lazily, so that a node without `http-listen` never loads
- * them.
+ * Creates the monitor. The HTTP and Prometheus libraries are loaded only here, so a node without
+ * `http-listen` never loads them.
  */
 export async function createMonitor(options: MonitorOptions): Promise<Monitor> {
   const { default: prometheus } = await import("@prometheus-io/client");
-  // Get `node:http` with `getBuiltinModule`, not `import()`. The bundler leaves an `import()` of a
-  // built-in module in its output, which would then fail under Jest.
+  // Get `node:http` with `getBuiltinModule`, not `import()`. A dynamic `import()` fails under Jest.
+  // The bundler rewrites the `import()` above, but would not rewrite one of a built-in module.
   return new Monitor(options, process.getBuiltinModule("node:http"), prometheus);
 }
 

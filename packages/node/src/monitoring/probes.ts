@@ -27,9 +27,9 @@ export class Probes {
   readonly #waitingProbes = new Set<(failure: Failure) => void>();
   #isReading = false;
   readonly #checks: Readonly<Record<"livez" | "readyz", Readonly<Record<string, Check>>>> = {
-    // Always passes: `run` has already read the node's status, which shows that the process
-    // responds. A failure would cause a restart, which helps neither a node that waits for data nor
-    // one that has lost its quorum.
+    // This check always passes: `run` has already read the node's status, so the process responds.
+    // A failed liveness probe would get the node restarted, and a restart does not help a node that
+    // is waiting for data or has lost its quorum.
     livez: { serializable_read: () => null },
     readyz: {
       data_corruption: (_phase, status) => (status === null ? null : checkCorruption(status)),

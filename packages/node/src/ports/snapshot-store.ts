@@ -10,7 +10,7 @@ export interface SnapshotName {
   readonly snapshotId: string;
 }
 
-/** Examines the content of a complete file, before that file may replace the log. */
+/** Examines the content of a complete snapshot file, before that snapshot may replace the log. */
 export interface ContentCheck {
   /** Takes the next chunk as it is read back from the disk, and keeps no reference to it. */
   write(chunk: Uint8Array): void;
@@ -28,8 +28,9 @@ export interface SnapshotWriter {
    */
   write(chunk: Uint8Array, done: () => void): void;
   /**
-   * Syncs the complete file and its directory. Only then may a storage batch make it the current
-   * snapshot. If `check` rejects the file, it must not be used, and the caller must {@link abort}.
+   * Syncs the complete file and its directory. Only then may the log storage record it as the
+   * current snapshot. If `check` rejects the file, the caller must {@link abort} instead of using
+   * it.
    */
   finish(done: () => void, check?: ContentCheck): void;
   /** Discards the file. */
@@ -43,7 +44,8 @@ export interface SnapshotWriter {
 export interface SnapshotReceiver {
   readonly name: SnapshotName;
   /**
-   * Number of bytes stored, which survives a restart. A chunk at any other offset is not written.
+   * The offset of the next chunk, which is the number of bytes stored so far. It survives a
+   * restart. A chunk at any other offset is not written.
    */
   readonly nextOffset: number;
   write(chunk: Uint8Array, done: () => void): void;
@@ -70,8 +72,8 @@ export interface SnapshotReader {
   readonly name: SnapshotName;
   readonly totalBytes: number;
   /**
-   * Reads from `offset` into `into`. `done` receives the filled part, which is empty at the end of
-   * the file. `into` must not be used until then.
+   * Fills the buffer `into` with the bytes at `offset`. `done` receives the filled part, which is
+   * empty at the end of the file. The caller must not use the buffer until `done` is called.
    */
   read(offset: number, into: Uint8Array, done: (chunk: Uint8Array) => void): void;
   close(): void;

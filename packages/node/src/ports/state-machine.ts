@@ -31,10 +31,11 @@ export interface StateRestorer {
    */
   write(chunk: Uint8Array): void;
   /**
-   * Loads the state of the user's application. Call after the last write, and await it before
-   * {@link finish}. That state is replaced in place, so it is loaded in a second pass over
-   * `content`, after the first pass has verified the whole snapshot. Returns null if the snapshot
-   * has no application state. After a rejection, the state machine is unusable.
+   * Loads the state of the user's application. Call it after the last {@link write}, and await it
+   * before {@link finish}. `content` must supply the whole snapshot again. The application's state
+   * is overwritten in place, so loading it must wait until the writes have verified the snapshot.
+   * Returns null if the snapshot has no application state. After a rejection, the state machine is
+   * unusable.
    */
   loadApplication?(content: Chunks, clock: Clock): Promise<void> | null;
   /**
@@ -66,8 +67,8 @@ export interface StateMachine<Result> {
   /** Whether {@link prepare} has applied a part of an entry. No snapshot may begin then. */
   readonly isMidEntry?: boolean;
   /**
-   * The CPU cost spent so far, in work units (work.ts). Only a restore resets it. If absent,
-   * entries count as free.
+   * An estimate of the CPU time spent so far, in units of about 50 ns (see work.ts). Only a restore
+   * resets it. If absent, applying entries is assumed to cost nothing.
    */
   readonly work?: number;
   /**
@@ -82,8 +83,8 @@ export interface StateMachine<Result> {
   readonly borrowedBytes?: number;
   /**
    * Bytes of large values that were added to the state since the last snapshot began or was loaded.
-   * Used to postpone the next snapshot, which would not help with these values: replaying them from
-   * the log costs little more than loading them from a snapshot. Default: 0.
+   * Replaying a large value from the log costs little more than loading it from a snapshot. A new
+   * snapshot therefore gains little for these bytes, and can be postponed. Default: 0.
    */
   readonly grownBytes?: number;
   /**

@@ -6,8 +6,8 @@ import type { NodeId, RaftMessage } from "@quorate/wire";
  */
 export interface TransportHandlers {
   /**
-   * `from` was established by the connection's handshake. `message` is only known to be
-   * well-formed.
+   * Delivers a message. `from` is the peer that identified itself in the connection's handshake.
+   * The transport has checked only that `message` is well-formed, not that its contents are valid.
    */
   onMessage(from: NodeId, message: RaftMessage): void;
   /** All messages that arrived in this event loop iteration have been delivered. */
@@ -30,15 +30,15 @@ export interface Transport {
   /** Fire and forget. */
   send(to: NodeId, message: RaftMessage): void;
   /**
-   * Fire and forget, on a separate channel: however large it is, it never delays other messages.
+   * Like `send`, but on a separate channel, so that even a very large message never delays ordinary
+   * ones.
    */
   sendBulk(to: NodeId, message: RaftMessage): void;
   /** Whether bulk data is known to be in flight to `to`, so that no reply can be expected yet. */
   isDelivering?(to: NodeId): boolean;
   /**
-   * Whether bulk data saturates a slow link used by messages to or from `peer`. If so, a silent
-   * peer may well be alive: routers drop packets, and TCP needs several round trips to retransmit
-   * them.
+   * Whether the link to or from `peer` is slow and saturated with bulk data. If so, a silent peer
+   * may well be alive: routers drop packets, and TCP needs several round trips to retransmit them.
    */
   isCongested?(peer: NodeId): boolean;
   /**

@@ -113,8 +113,8 @@ function acknowledge(
 }
 
 /**
- * A rejection with a hint of where the logs may match, so that the leader skips a whole term (Raft
- * §5.3).
+ * Builds a rejection with a hint of where the logs may match. The hint lets the leader move
+ * `nextIndex` back by a whole term, instead of by one entry (Raft §5.3).
  */
 function buildRejection(state: RaftState, request: AppendEntries): AppendEntriesReply {
   const { log } = state;

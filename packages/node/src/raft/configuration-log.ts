@@ -17,14 +17,14 @@ interface IndexedConfiguration {
 /**
  * The state of a {@link ConfigurationLog} as plain data.
  * - `base`: the configuration at the start of the log.
- * - `placed`: the configurations in later entries.
- * - `proven`: the cluster's origin, if it is known to be committed. The origin is the unique id of
- * the cluster's history, and is stored in its configurations.
+ * - `logConfigurations`: the configurations in later entries.
+ * - `committedOrigin`: the cluster's origin, if it is known to be committed. The origin is the
+ * unique id of the cluster's history, and is stored in its configurations.
  */
 export type ConfigurationsImage = readonly [
   base: IndexedConfiguration,
-  placed: IndexedConfiguration[],
-  proven: Origin | null,
+  logConfigurations: IndexedConfiguration[],
+  committedOrigin: Origin | null,
 ];
 
 /**
@@ -59,9 +59,9 @@ export class ConfigurationLog {
   }
 
   /**
-   * The cluster's origin, or null if it is not known to be committed. It is known if a
-   * configuration that contains it is at or below `commitIndex`, or was followed by another
-   * configuration.
+   * The cluster's origin, or null if it is not known to be committed. The origin is committed once
+   * a configuration containing it is committed. That is certain if the configuration is at or below
+   * `commitIndex`, or was followed by another configuration.
    */
   committedOriginAt(commitIndex: LogIndex): Origin | null {
     return this.at(commitIndex).configuration.origin ?? this.#committedOrigin;
@@ -118,7 +118,10 @@ export class ConfigurationLog {
     this.#logConfigurations = this.#logConfigurations.filter((entry) => entry.index < index);
   }
 
-  /** A snapshot at `lastIncludedIndex` contains `base`, so earlier configurations are dropped. */
+  /**
+   * Drops the configurations up to `lastIncludedIndex`, which a snapshot now covers. `base` is the
+   * configuration stored in that snapshot.
+   */
   rebaseOnSnapshot(base: IndexedConfiguration, lastIncludedIndex: LogIndex): void {
     this.#base = base;
     this.#logConfigurations = this.#logConfigurations.filter(

@@ -25,9 +25,11 @@ export interface CoreImage {
     | "voteFloor"
     | "nextReadId"
   >;
+  /** The index and term of the entry just before the log's first entry. */
   readonly beforeFirst: EntryId;
   readonly persistence: PersistenceImage;
   readonly configurations: ConfigurationsImage;
+  /** Outgoing messages that must wait until a disk write is durable. */
   readonly deferred: readonly DeferredEnvelope[];
   readonly votes: readonly [NodeId, boolean][];
   readonly forwardedReads: readonly [RequestId, ForwardedRead][];
@@ -60,6 +62,10 @@ export function captureImage(state: RaftState): CoreImage {
   };
 }
 
+/**
+ * Restores the Raft core's state from an image. The `revision` field is the version of the core's
+ * behavior, not a store revision. An image without that field gets version 1.
+ */
 export function loadImage(state: RaftState, image: CoreImage): void {
   const { leader } = image;
   Object.assign(state, { revision: 1 }, image.plain);

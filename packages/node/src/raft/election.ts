@@ -13,8 +13,9 @@ import {
 import { hasRecentLeader } from "./request-vote.ts";
 
 /**
- * After the leader's process exits, this many elections use short timeouts. Then the usual timeouts
- * apply again. `state.hurriedElections` counts how many of them are left.
+ * How many elections use short timeouts after the leader's process exits, so that a new leader is
+ * chosen quickly. `state.hurriedElections` counts down from this number. At 0, the usual timeouts
+ * apply again.
  */
 const SHORT_TIMEOUT_ELECTIONS = 3;
 
@@ -32,8 +33,8 @@ export function tickElection(state: RaftState): void {
 export type ExpiryResult = "expired" | "isLeader" | "mayNotCampaign" | "leaseMayRun";
 
 /**
- * Ends the election timeout early. That is safe unless a leader lease may be running, since nothing
- * else depends on timing for safety (Raft §5.6).
+ * Ends the election timeout early. It refuses while the leader may still hold a lease for serving
+ * reads. That lease is the only thing whose safety depends on timing (Raft §5.6).
  */
 export function expireTimer(state: RaftState): ExpiryResult {
   if (state.role === "leader") return "isLeader";
@@ -44,8 +45,9 @@ export function expireTimer(state: RaftState): ExpiryResult {
 }
 
 /**
- * If `peer` is the leader and this follower is about to time it out, waits one more tick. Waiting
- * longer is always safe (Raft §5.6).
+ * Waits one more tick for a leader whose messages are delayed. This applies only if `peer` is the
+ * leader, and this follower would give up on it at the next tick. Waiting longer is always safe
+ * (Raft §5.6).
  */
 export function deferLeaderTimeout(state: RaftState, peer: NodeId): void {
   if (state.leaderId !== peer || state.leaderSilenceTicks !== state.config.electionTicks - 1) {
@@ -99,8 +101,8 @@ export function handlePreVoteReply(state: RaftState, from: NodeId, reply: PreVot
 }
 
 /**
- * Increments `currentTerm`, votes for itself and requests votes (Raft §5.2). The requests are sent,
- * and its own vote counts, once that vote is durable.
+ * Increments `currentTerm`, votes for itself and requests votes (Raft §5.2). Its own vote must
+ * reach the disk first. Until then, that vote is not counted and no request is sent.
  */
 function startElection(state: RaftState, reason: Transition): void {
   assert(state.mayCampaign, "a server that may not campaign started an election");
@@ -128,8 +130,8 @@ function startElection(state: RaftState, reason: Transition): void {
 }
 
 /**
- * Counts a vote. `state.revision` is the version of the core's behavior, and is 1 only when an old
- * trace is replayed.
+ * Counts a vote. A refusal may also make the candidate retry sooner. Version 1 of the core had no
+ * early retry, so a replay of its traces (`state.revision` is 1) skips that step.
  */
 export function handleRequestVoteReply(
   state: RaftState,
@@ -142,9 +144,10 @@ export function handleRequestVoteReply(
 }
 
 /**
- * Brings the next election forward at the first refused vote, which suggests a split vote. This
- * applies only while short timeouts are in use. The new timeout is scaled by how long the refusal
- * took: a slow reply means slow disks, so the outstanding replies need more time too.
+ * Shortens the wait for the next election when the first refusal arrives, because a refusal
+ * suggests a split vote. This applies only to the `SHORT_TIMEOUT_ELECTIONS` elections after the
+ * leader's process exits. The new timeout is scaled by how long the refusal took: a slow reply
+ * means slow disks, so the outstanding replies need more time too.
  */
 function shortenRetryTimeout(state: RaftState): void {
   if (state.hurriedElections === 0 || [...state.votes.values()].includes(false)) return;
@@ -208,9 +211,9 @@ function startImmediatePreVote(state: RaftState): void {
 }
 
 /**
- * Steps down and never campaigns again, because this server's data can no longer be trusted. Merely
- * cutting it off from its peers would not do: a leader that believes itself the only voter always
- * passes its quorum check.
+ * Steps down and never campaigns again, because this server's data can no longer be trusted.
+ * Disconnecting the server would not be enough. If it is the leader and believes that it is the
+ * only voter, it needs no peers, and would never step down.
  */
 export function withdraw(state: RaftState): void {
   if (state.role !== "follower") state.observer?.changes("withdrawn");

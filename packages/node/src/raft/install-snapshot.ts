@@ -8,16 +8,16 @@ import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, recordLeaderContact, isPlausibleLeader } from "./raft-state.ts";
 
 /**
- * The most bytes of log entries that are kept after a snapshot covers them ("trailing entries").
- * They take memory at every member, so a follower that is further behind is sent the snapshot
- * instead.
+ * The size limit for trailing entries, which are entries that stay in the log although a snapshot
+ * covers them. They take memory at every member. A follower that needs older entries is sent the
+ * snapshot instead.
  */
 export const TRAILING_ENTRIES_MAX_BYTES: number = 16 * 1024 * 1024;
 
 /**
  * Receiver side of InstallSnapshot (Raft Figure 13). Chunks are passed to the driver, which stores
- * them and reports its offset. A follower that already has the last included entry keeps its log
- * and needs no chunks: by Log Matching it has all earlier entries too.
+ * them and reports how many bytes it has stored. A follower that already has the last included
+ * entry keeps its log and needs no chunks: by Log Matching it has all earlier entries too.
  */
 export function handleInstallSnapshot(
   state: RaftState,
@@ -55,9 +55,10 @@ export function acknowledgeChunk(
 }
 
 /**
- * The whole snapshot is stored and verified, and replaces the log and the state (Raft §7). Returns
- * false if the log already covers it, so that the file is not needed. The term may have changed in
- * the meantime, which is harmless because a snapshot contains only committed entries.
+ * Replaces the log and the state with a snapshot that is fully stored and verified (Raft §7).
+ * Returns false if the snapshot file is not needed, because the log already covers it. The term may
+ * have changed while the snapshot was being stored. That is harmless, because a snapshot contains
+ * only committed entries.
  */
 export function installSnapshot(state: RaftState, from: NodeId, message: InstallSnapshot): boolean {
   if (state.role === "leader") return false;

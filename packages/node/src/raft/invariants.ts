@@ -19,8 +19,8 @@ export function checkState(core: RaftCore, view: RaftView = core.view()): void {
 
 /**
  * Checks the invariants that relate an earlier and a later state of one process.
- * If a server finds its log damaged at startup, `voteFloor` records where the log used to end. It
- * must never be set after startup.
+ * One of them is that `voteFloor` can be set only at startup. A server that finds its log damaged
+ * uses that field to record where the log used to end.
  */
 export function checkTransition(before: RaftView, after: RaftView): void {
   assert(after.currentTerm >= before.currentTerm, "currentTerm decreased (Raft §5.1)");
@@ -57,9 +57,10 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
 }
 
 /**
- * Checks that committed membership is never undone. The configuration is not rolled back, and
- * removed servers stay in `retired`. Nor may `origin` change, which is the unique id of the
- * cluster's history.
+ * Checks that committed membership is never undone:
+ * - The configuration is not rolled back.
+ * - Removed servers stay in `retired`.
+ * - `origin`, the unique id of the cluster's history, does not change.
  */
 function checkMembersTransition(before: RaftView, after: RaftView): void {
   const keepsOrigin = before.origin === null || before.origin.id === after.origin?.id;

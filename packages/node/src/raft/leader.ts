@@ -30,7 +30,8 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   const isHeartbeatDue = leader.heartbeatElapsedTicks >= state.config.heartbeatTicks;
   if (isHeartbeatDue) {
     leader.heartbeatElapsedTicks = 0;
-    // Heartbeat rounds renew the lease even without reads.
+    // Start a new numbered round of heartbeats. When a quorum acknowledges it, the leader's lease
+    // is renewed, even if no read is waiting.
     if (state.config.leaseReads) leader.round += 1;
     // A single voter is its own quorum.
     confirmReads(state, leader);
@@ -45,12 +46,14 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Whether this is a leader that has lost contact with a majority, but stays leader. Such a leader
- * tells its clients that there is no leader. This happens only with `plainElections`, which turns
- * off CheckQuorum to match the Raft paper. Even then, the leader steps down in two cases:
- * - Lease reads are on. Its followers would otherwise refuse to vote for another server.
- * - `revision` is below 3. This number versions the core's behavior, and is that low only when a
- * trace from an old release is replayed.
+ * Whether this server stays leader although it has lost contact with a majority. It then tells its
+ * clients that there is no leader. This state needs all of the following; otherwise the leader
+ * steps down:
+ * - `plainElections` is set, which turns off CheckQuorum to match the Raft paper.
+ * - Lease reads are off. With lease reads, followers that still hear this leader would refuse to
+ * vote for another server.
+ * - `revision`, the version of the core's behavior, is at least 3. It is lower only when a trace
+ * from an old release is replayed.
  */
 export function isLeaderWithoutQuorum(state: RaftState): boolean {
   const { leader, config, revision } = state;
@@ -60,10 +63,10 @@ export function isLeaderWithoutQuorum(state: RaftState): boolean {
 
 /**
  * Whether a leader without a majority should now skip its heartbeats to this follower. The link may
- * have failed in one direction only, so that a silent follower still gets heartbeats and never
- * campaigns. The leader therefore pauses them for three of every four election timeouts. It does
- * not stop for good: some followers are not allowed to campaign, and only a heartbeat restores
- * contact with them.
+ * have failed in one direction only: the follower's replies are lost, but heartbeats still arrive
+ * and keep it from campaigning. So the leader sends heartbeats for one election timeout, pauses for
+ * three, and repeats. It never stops entirely, because some followers are not allowed to campaign,
+ * and only a heartbeat restores contact with them.
  */
 function areHeartbeatsPaused(
   { config: { electionTicks } }: RaftState,
@@ -73,8 +76,9 @@ function areHeartbeatsPaused(
 }
 
 /**
- * Whether the follower has not been sent the latest commit index, or the heartbeat round that
- * pending reads wait for. Either is sent within a tick.
+ * Whether the follower needs a heartbeat on the next tick, ahead of the regular interval. That is
+ * so if it has not yet been sent the latest commit index, or the heartbeat round that pending reads
+ * wait for.
  */
 export function needsEarlyHeartbeat(
   state: RaftState,
@@ -115,8 +119,8 @@ export function handleFollowerDown(state: RaftState, leader: LeaderState, id: No
 }
 
 /**
- * Gives a follower that is about to count as unresponsive one more tick. This is safe, because
- * reads and leases rely on acknowledged heartbeat rounds, not on this timer.
+ * Extends a follower's timeout by one tick if it is about to count as unresponsive. This is safe,
+ * because reads and leases rely on acknowledged heartbeat rounds, not on this timer.
  */
 export function deferFollowerTimeout(state: RaftState, leader: LeaderState, id: NodeId): void {
   const progress = leader.progress.get(id);
@@ -227,9 +231,9 @@ function isStaleRejection(progress: Progress, reply: AppendEntriesReply): boolea
 }
 
 /**
- * The next index to probe (Raft §5.3): after the leader's last entry of the conflicting term if it
- * has one, otherwise the follower's first entry of that term. Each rejection thus skips a whole
- * term, not one entry.
+ * The next index to probe after a rejection (Raft §5.3). If the leader has entries of the
+ * conflicting term, it is the index after the last of them. Otherwise it is the follower's first
+ * index of that term. Each rejection thus skips a whole term, not one entry.
  */
 function nextIndexAfterRejection(state: RaftState, reply: AppendEntriesReply): LogIndex {
   const { conflictTerm, conflictIndex, prevLogIndex } = reply;

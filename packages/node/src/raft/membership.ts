@@ -24,10 +24,10 @@ export interface ConfigurationTarget {
   readonly staging: readonly NodeId[];
   readonly addresses: readonly MemberAddress[];
   /**
-   * The members that joined automatically and are confirmed as permanent. A node that starts
-   * without data can automatically replace an earlier member. Its data volume may merely not be
-   * mounted, so the replacement is provisional until it is listed here. Default: as in the current
-   * configuration.
+   * The automatically joined members whose membership is confirmed as permanent. A node that starts
+   * with an empty data directory can rejoin as a new member, in place of the member that it was
+   * before. But its old data may still exist, on a volume that failed to mount. So the new member
+   * is provisional until it is listed here. Default: as in the current configuration.
    */
   readonly confirmed?: readonly NodeId[];
 }
@@ -94,10 +94,10 @@ export function changeMembers(
 
 /**
  * Permanently sets the cluster's origin, a unique id that tells its history apart from any other
- * cluster's. It appends a configuration entry that changes no member. Older releases do not support
- * origins, so the caller lists the members known to support them in `origin.founders`, each with
- * the id of its data directory. That list must be exactly the current members
- * (docs/internals/decisions/0009-a-lineage-has-an-origin.md).
+ * cluster's. The origin is stored in a new configuration entry that leaves the members unchanged.
+ * Every member must run a release that supports origins. In `origin.founders`, the caller lists the
+ * members that do, each with the id of its data directory. The call is refused unless these are
+ * exactly the current members (docs/internals/decisions/0009-a-lineage-has-an-origin.md).
  */
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
   const { leader, configuration } = state;
@@ -129,7 +129,10 @@ export function actOnCommittedConfiguration(state: RaftState): void {
   }
 }
 
-/** One tick for staging learners and removed members. */
+/**
+ * Runs on each tick of the leader. Tracks the catch-up of learners that await promotion, and
+ * decides when to stop replicating to removed members.
+ */
 export function tickMembers(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
     if (progress.departedTicks !== null) tickRemovedMember(state, leader, progress);
@@ -265,8 +268,8 @@ function nextConfiguration(
 }
 
 /**
- * Drops removed members from the origin's founders (the members when the origin was set). They
- * never return, so their data directory ids are no longer needed.
+ * Drops removed members from `origin.founders`, the list of nodes that were members when the origin
+ * was set. A removed member never returns, so the id of its data directory is no longer needed.
  */
 function withoutRemovedFounders(origin: Origin, members: ReadonlySet<NodeId>): Origin {
   return { ...origin, founders: origin.founders.filter((founder) => members.has(founder.id)) };

@@ -3,10 +3,11 @@ import type { EntryId } from "@quorate/wire";
 /** Why a server refuses a vote or a pre-vote. */
 export type Refusal =
   /**
-   * `wrongSender`: the request names a candidate other than its sender. `termReached`: this server
-   * is already in the proposed term, or a later one. `hearsLeader`: it heard from a leader
-   * recently. `belowVoteFloor`: the candidate's log is behind where this server's log ended before
-   * it was damaged.
+   * - `wrongSender`: the request names a candidate other than its sender.
+   * - `termReached`: this server is already in the proposed term, or a later one.
+   * - `hearsLeader`: this server heard from a leader recently.
+   * - `belowVoteFloor`: this server's log was damaged. The vote floor is where that log used to
+   * end, and the candidate's log is behind that point.
    */
   "wrongSender" | "termReached" | "hearsLeader" | "alreadyVoted" | "logBehind" | "belowVoteFloor";
 
@@ -40,9 +41,9 @@ export type Transition =
 export type FollowReason = "laterTerm" | "leaderHeard" | "voteGranted";
 
 /**
- * Receives the reasons for the core's decisions, which its outputs do not show. It is called just
- * before the core acts, so the core's state still holds the cause. It may read the core, but not
- * change it.
+ * Receives the reasons for the Raft core's decisions, which the core's outputs do not show. Each
+ * method is called just before the core acts, so it sees the state that led to the decision. An
+ * observer may read the core, but not change it.
  */
 export interface Observer {
   /**
@@ -58,6 +59,6 @@ export interface Observer {
    * several times for one message.
    */
   defers?(reason: FollowReason): void;
-  /** The log is truncated at `first`, the leader's entry that conflicts with it. */
+  /** The log is about to be truncated at the index of `first`, the leader's first conflicting entry. */
   truncates?(first: EntryId): void;
 }

@@ -13,6 +13,7 @@ export class Outbox {
   messages: Envelope[] = [];
   readStates: ReadState[] = [];
   abortedReads: RequestId[] = [];
+  /** A snapshot that was received from the leader, for the state machine to load. */
   installed: SnapshotPoint | null = null;
   snapshotChunks: SnapshotChunk[] = [];
   snapshotsToSend: NodeId[] = [];
@@ -21,8 +22,8 @@ export class Outbox {
   deferred: DeferredEnvelope[] = [];
 
   /**
-   * Whether there is nothing to take, given that the write batches up to `submittedSequence` were
-   * submitted to the driver.
+   * Whether there is nothing to take. `submittedSequence` is the number of the last write batch
+   * that was submitted to the driver. Messages that wait for a later batch cannot be taken yet.
    */
   isEmpty(submittedSequence: number): boolean {
     return (
@@ -83,9 +84,9 @@ export class Outbox {
 }
 
 /**
- * Adds `later` to the messages that wait for the disk, and removes those that it supersedes.
- * Otherwise the list would grow with every heartbeat while the disk is stalled, which can last
- * hours.
+ * Appends the message `later` to `waiting`, a list of messages deferred until a disk write. Removes
+ * any earlier message that the new one supersedes. Otherwise the list would grow with every
+ * heartbeat while the disk is stalled, which can last hours.
  */
 export function addWaiting(waiting: DeferredEnvelope[], later: DeferredEnvelope): void {
   for (let at = waiting.length - 1; at >= 0; at -= 1) {

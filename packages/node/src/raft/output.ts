@@ -25,23 +25,23 @@ export interface HardState {
 export interface RecoveredState {
   readonly hardState: HardState;
   /**
-   * The newest snapshot. Without one, its index and term are 0, and it has the bootstrap
-   * configuration.
+   * The newest snapshot. If there is none yet, this is a placeholder with index 0, term 0 and the
+   * bootstrap configuration.
    */
   readonly snapshot: SnapshotPoint;
   /** The last entry that was compacted. Invariant: its index <= `snapshot.lastIncludedIndex`. */
   readonly beforeFirst: EntryId;
   /**
-   * The log, contiguous from `beforeFirst.index + 1`. It reaches at least
-   * `snapshot.lastIncludedIndex`. If corruption truncated it before that index, the log starts
-   * after the snapshot instead.
+   * The log, contiguous from `beforeFirst.index + 1`. It never ends before
+   * `snapshot.lastIncludedIndex`: if corruption cut the log shorter than that, it is reset to start
+   * right after the snapshot.
    */
   readonly entries: readonly LogEntry[];
   /**
-   * The id of the log's last entry before corruption truncated the log; null if the log is intact.
+   * If corruption has truncated the log, the id of what used to be its last entry; otherwise null.
    * This server may have acknowledged the entries that it lost. So until its log has caught up with
-   * that entry, it does not campaign. Meanwhile it votes only for candidates whose logs are at
-   * least as up to date as that entry. This keeps the election restriction of Raft §5.4.1.
+   * this floor, it does not campaign, and votes only for candidates whose logs are at least as up
+   * to date as the floor. This keeps the election restriction of Raft §5.4.1.
    */
   readonly voteFloor: EntryId | null;
 }
@@ -51,7 +51,7 @@ export interface SnapshotPoint {
   readonly lastIncludedIndex: LogIndex;
   readonly lastIncludedTerm: Term;
   readonly configuration: Configuration;
-  /** Index of the entry of `configuration`; 0 for the bootstrap configuration. */
+  /** The log index at which `configuration` was appended; 0 for the bootstrap configuration. */
   readonly configurationIndex: LogIndex;
 }
 
@@ -78,7 +78,10 @@ export interface PersistBatch {
   readonly entries: readonly LogEntry[];
   /** Absent: no snapshot was taken or received. */
   readonly snapshot?: SnapshotSwitch;
-  /** The log has caught up with the vote floor, so the floor is removed. */
+  /**
+   * Set when the log has caught up with {@link RecoveredState.voteFloor}, to delete the stored
+   * floor.
+   */
   readonly clearsVoteFloor?: true;
 }
 

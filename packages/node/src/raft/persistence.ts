@@ -37,10 +37,11 @@ export interface PersistenceImage {
 }
 
 /**
- * Tracks what is durable. At most one batch is in flight, and all changes in the meantime form the
- * next one (group commit). Batches are identified by sequence number, not by (term, index): an
- * entry can be truncated and later appended again, and its first write must not count for the
- * second.
+ * Tracks what is durable. At most one batch is being written ("in flight"), and all changes made
+ * meanwhile form the next batch (group commit).
+ * Batches are identified by sequence number, not by (term, index). The reason is that an entry can
+ * be written, truncated, and then appended again. The completion of the earlier write must not mark
+ * the new copy as durable.
  */
 export class Persistence {
   /** Up to this index, the log on disk matches the log in memory. */
@@ -96,7 +97,10 @@ export class Persistence {
     this.#pendingSnapshotSwitch = { ...snapshot, keepsLog: !dropsLog };
   }
 
-  /** The whole log was discarded, so everything after `lastIncludedIndex` is new. */
+  /**
+   * Records that the whole log was discarded. Every entry after `lastIncludedIndex` has yet to be
+   * written.
+   */
   logResetAfter(lastIncludedIndex: LogIndex): void {
     this.logChangedFrom(1);
     this.#firstUnsubmittedIndex = lastIncludedIndex + 1;
@@ -177,7 +181,7 @@ export class Persistence {
     return this.takeBatch(hardState, log);
   }
 
-  /** The batch in flight is durable. */
+  /** Records that the batch in flight has become durable. */
   markPersisted(sequence: number): void {
     const batch = this.#inFlight;
     assert(batch !== null, `batch ${sequence} is durable, none is in flight`);

@@ -50,7 +50,7 @@ export class Progress {
   probeSent = false;
   /** Ticks since the follower last replied, or since replication to it began. */
   silentTicks = 0;
-  /** Whether it has ever replied to this leader. */
+  /** Whether the follower has ever replied to this leader. */
   hasAnswered = false;
   /**
    * Non-null while the leader suspects that the follower has lost its log, because the follower
@@ -140,7 +140,7 @@ export class Progress {
     this.state = "snapshot";
   }
 
-  /** The follower has everything up to `index`, the last one of a snapshot. */
+  /** Records that the follower has installed a snapshot whose last included index is `index`. */
   snapshotInstalled(index: LogIndex): void {
     this.#raiseMatch(index);
     if (this.state === "snapshot") this.probeFrom(this.matchIndex + 1);
@@ -189,9 +189,9 @@ export class Progress {
   }
 
   /**
-   * Raises `matchIndex`, and resets `doubtedFromRound`. The follower may have rejected the newly
-   * matched entries before it stored them. If that rejection arrives late, it must not be taken as
-   * proof of a lost log.
+   * Raises `matchIndex`, and drops any suspicion of a lost log (`doubtedFromRound`). The follower
+   * may have rejected these entries once, and stored them on a later attempt. If the old rejection
+   * arrives late, it must not be taken as proof of a lost log.
    */
   #raiseMatch(index: LogIndex): void {
     if (index <= this.matchIndex) return;

@@ -7,20 +7,20 @@ export interface RaftConfig {
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks: number;
   /**
-   * Shortest election timeout, in ticks; each timeout is drawn from [this, 2 x this).
-   * At least 3 x `heartbeatTicks`, so that two lost heartbeats start no election
-   * (broadcastTime << electionTimeout, Raft §5.6).
+   * The shortest election timeout, in ticks. Each actual timeout is random, from this value up to,
+   * but not including, twice this value. It must be at least 3 x `heartbeatTicks`, so that two lost
+   * heartbeats do not start an election (broadcastTime << electionTimeout, Raft §5.6).
    */
   readonly electionTicks: number;
   /** Maximum bytes of entries in one AppendEntries. A single entry may exceed it. */
   readonly appendEntriesMaxBytes: number;
-  /** Maximum number of AppendEntries with entries in flight to one follower. */
+  /** Maximum number of non-empty AppendEntries messages in flight to one follower. */
   readonly inFlightMaxMessages: number;
   /** Maximum bytes of entries in flight to one follower. The last message sent may exceed it. */
   readonly inFlightMaxBytes: number;
   /**
-   * Bytes of uncommitted entries at which a leader refuses proposals. The last accepted one may
-   * exceed it.
+   * A leader refuses proposals once it has this many bytes of uncommitted entries. The last
+   * proposal that it accepts may take the total over the limit.
    */
   readonly uncommittedMaxBytes: number;
   /**

@@ -76,7 +76,7 @@ export interface PeerView {
   readonly state: "probe" | "replicate" | "snapshot";
   readonly inFlightMessages: number;
   readonly inFlightBytes: number;
-  /** Ticks since it last replied, or since replication to it began. */
+  /** Ticks since the peer last replied, or since replication to it began. */
   readonly silentTicks: number;
   /** Whether `silentTicks` is less than an election timeout. */
   readonly recentlyActive: boolean;
@@ -92,7 +92,7 @@ export interface PeerView {
   readonly isDeparting: boolean;
 }
 
-/** A copy of the state that may be shown and compared. */
+/** A copy of a server's Raft state, for display and comparison. */
 export interface RaftView {
   readonly role: Role;
   readonly currentTerm: Term;
@@ -115,7 +115,7 @@ export interface RaftView {
   readonly origin: Origin | null;
   /** Last index of the newest snapshot; 0: there is none. */
   readonly snapshotIndex: LogIndex;
-  /** Whether one batch has been in flight to the disk for at least an election timeout. */
+  /** Whether a disk write has been pending for at least an election timeout. */
   readonly isStalled: boolean;
   /**
    * Where the log ended before a corrupt part was cut off; null if the log is intact. This server
@@ -138,8 +138,8 @@ export interface RaftView {
 }
 
 /**
- * The fields of {@link RaftView} that are needed to serve every request. They are read directly
- * from the core, without a copy, so they may change with its next input.
+ * The fields of {@link RaftView} that are read for every client request. They come directly from
+ * the core, without a copy, so they may change with the core's next input.
  */
 export type LiveView = Pick<
   RaftView,
@@ -191,7 +191,10 @@ export class RaftCore implements LiveView {
     return countQuietTicks(this.#state);
   }
 
-  /** The same as `count` calls of {@link tick}. A trace marks these ticks as delivered late. */
+  /**
+   * Catches up on ticks that the driver slept through, like `count` calls of {@link tick}. It is a
+   * separate method so that a trace can record that these ticks were delivered late.
+   */
   passQuietTicks(count: number): void {
     for (let ticksDone = 0; ticksDone < count; ticksDone++) this.tick();
   }
@@ -281,17 +284,18 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Stops or resumes handing out committed entries, for when the state machine is busy. When an
-   * output has `installed` set, the driver has a snapshot to load, and must pause before it takes
-   * the next output.
+   * Stops or resumes handing out committed entries, for when the state machine is busy. An output
+   * with `installed` set gives the driver a snapshot to load. The driver must then call
+   * `pauseApplying(true)` before it takes the next output.
    */
   pauseApplying(isPaused: boolean): void {
     this.#state.applyingIsPaused = isPaused;
   }
 
   /**
-   * Requests a linearizable read. The current or a later output confirms or aborts the read by the
-   * returned id. `_isForClient` is only recorded in traces.
+   * Requests a linearizable read, and returns its id. The id later appears in an output's
+   * `readStates` or `abortedReads`. `_isForClient` has no effect here, and is only recorded in
+   * traces.
    */
   readIndex(_isForClient = true): RequestId {
     return requestRead(this.#state);
@@ -373,9 +377,9 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * The final batch of a graceful shutdown, once nothing is in flight. It stores the commit index,
-   * so that the next start knows it without contacting a peer. Null if everything is already
-   * stored.
+   * Returns the last batch to persist in a graceful shutdown. Call it once no other batch is in
+   * flight. The batch stores the commit index, so that a restarted server knows that index without
+   * contacting a peer. Null if everything is already stored.
    */
   takeLastBatch(): PersistBatch | null {
     const state = this.#state;

@@ -71,7 +71,7 @@ export class RaftLog {
     this.#cumulativeBytes.push((this.#cumulativeBytes.at(-1) ?? 0) + entrySizeBytes(entry));
   }
 
-  /** Drops what the log holds from `entries[0].index` on and adds `entries`. */
+  /** Removes the entries at and after `entries[0].index`, and then appends `entries`. */
   replaceFrom(entries: readonly LogEntry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -136,8 +136,9 @@ export class RaftLog {
   }
 
   /**
-   * The index up to which the log may be compacted after a snapshot at `snapshotIndex`. Of the
-   * entries that the snapshot covers, at most `maxEntries` and `maxBytes` remain.
+   * The index up to which the log may be compacted after a snapshot at `snapshotIndex`. The last
+   * entries that the snapshot covers stay in the log: at most `maxEntries` of them, totalling at
+   * most `maxBytes`.
    */
   compactableUpTo(snapshotIndex: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
     const minCompactIndex = Math.max(snapshotIndex - maxEntries, this.#beforeFirst.index);

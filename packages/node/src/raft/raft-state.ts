@@ -29,7 +29,7 @@ export interface PendingRead {
   readonly from: NodeId | null;
 }
 
-/** Reads that share one confirmation round. */
+/** Reads for which one round of heartbeats confirms the leadership. */
 export interface ReadRound {
   readonly round: number;
   readonly readIndex: LogIndex;
@@ -55,7 +55,7 @@ export interface LeaderState {
   confirmedRound: number;
   roundInFlight: ReadRound | null;
   waitingReads: PendingRead[];
-  /** Ticks for which reads have waited for the no-op. */
+  /** How many ticks reads have been waiting for this term's no-op entry to commit. */
   noopWaitTicks: number;
   transfer: { readonly target: NodeId; elapsedTicks: number; timeoutNowSent: boolean } | null;
   uncommittedBytes: number;
@@ -67,8 +67,9 @@ export interface LeaderState {
   /** Whether this leader has already tried to transfer leadership because its disk stalled. */
   triedToYield: boolean;
   /**
-   * How many more times a new commit index may be sent to followers at once, instead of at the next
-   * tick. Absent counts as 0.
+   * A rate limit on announcing a new commit index to followers immediately: the number of such
+   * announcements still allowed. At 0, or if absent, followers learn the commit index at the next
+   * tick.
    */
   announcementsLeft?: number;
 }
@@ -89,9 +90,9 @@ export class RaftState {
   readonly persistence: Persistence;
   observer: Observer | null = null;
   /**
-   * The version of the Raft core's behavior, unrelated to store revisions. A running node has 3.
-   * Replaying an older release's trace needs that release's behavior: 1 for 0.3 or earlier, and 2
-   * for 0.4.
+   * The version of the Raft core's behavior, unrelated to store revisions. It is always 3 in a
+   * running node. Lower values are used to replay a trace from an older release: 1 for release 0.3
+   * or earlier, and 2 for release 0.4.
    */
   readonly revision: 1 | 2 | 3 = 3;
 
@@ -127,8 +128,8 @@ export class RaftState {
    */
   leaderSilenceTicks: number;
   /**
-   * The number of elections left that use short timeouts, because the leader's process is known to
-   * have exited.
+   * How many more election attempts use a short timeout. Short timeouts speed up failover when the
+   * leader's process is known to have exited.
    */
   hurriedElections = 0;
   forwardedReads: Map<RequestId, ForwardedRead> = new Map();
@@ -286,9 +287,9 @@ export function adoptTerm(state: RaftState, term: Term): void {
 }
 
 /**
- * Restores the normal election timeout on entering a later term. That term already has a candidate,
- * which sends its vote requests only after a disk write. A short timeout could expire before they
- * arrive, and disrupt that election.
+ * Replaces a short election timeout (see `hurriedElections`) with a normal one on entering a later
+ * term. That term already has a candidate, which sends its vote requests only after a disk write. A
+ * short timeout could expire before the requests arrive, and disrupt that election.
  */
 function restoreNormalTimeout(state: RaftState): void {
   const { electionTicks } = state.config;
@@ -336,9 +337,9 @@ export function becomeLeader(state: RaftState): void {
 }
 
 /**
- * Whether to believe a message from `from` that names `leaderId` as the leader. The two must be the
- * same server, and no other server may be known to lead this term. A term has only one leader, so a
- * message from a second one must be forged (Raft §5.2).
+ * Whether to believe a message that names `leaderId` as the leader. Its sender `from` must be that
+ * server, and no other server may be known to lead this term. A term has only one leader, so a
+ * conflicting claim must be forged (Raft §5.2).
  */
 export function isPlausibleLeader(state: RaftState, from: NodeId, leaderId: NodeId): boolean {
   return leaderId === from && (state.leaderId === null || state.leaderId === from);

@@ -6,9 +6,9 @@ import type { LeaderState, PendingRead, RaftState } from "./raft-state.ts";
 import { abortReads } from "./raft-state.ts";
 
 /**
- * How long a read that a follower forwards may take, in election timeouts. It needs up to three
- * round trips: one to the leader, the heartbeat round already in flight, and the round that
- * confirms this read.
+ * The timeout for a read that a follower has forwarded to the leader, in election timeouts. Such a
+ * read needs up to three round trips: one to the leader, the heartbeat round already in flight, and
+ * the round that confirms this read.
  */
 const FORWARDED_READ_ELECTION_TIMEOUTS = 3;
 
@@ -41,9 +41,9 @@ export function tickForwardedReads(state: RaftState): void {
 
 /**
  * Aborts reads that have waited an election timeout for the leader's no-op to commit. This happens
- * if a majority's disks are stalled. Those followers still acknowledge heartbeats, so the leader
- * does not step down, and reads would otherwise pile up forever. Followers time out their forwarded
- * reads themselves.
+ * if the disks of a majority are stalled. A follower with a stalled disk still acknowledges
+ * heartbeats, so the leader does not step down, and reads would pile up forever. Reads that
+ * followers have forwarded time out on those followers.
  */
 export function tickWaitingReads(state: RaftState, leader: LeaderState): void {
   const isWaitingForNoop = state.commitIndex < leader.noopIndex && leader.waitingReads.length > 0;
@@ -90,9 +90,9 @@ export function startReadRound(state: RaftState, leader: LeaderState): void {
 
 /**
  * Sends the heartbeats that confirm leadership for `reads`. If the previous round finished within
- * this tick, they go only to the followers that formed its quorum. Those are the fastest, and other
- * replies would come too late to matter. The other followers get a heartbeat at the next tick if
- * the round is still unconfirmed. See
+ * this tick, the followers that confirmed that round are known to be the fastest. Only those
+ * followers get a heartbeat now, because slower replies would come too late to matter. The other
+ * followers get one at the next tick if the new round is still unconfirmed. See
  * docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md.
  */
 function sendRound(state: RaftState, leader: LeaderState, reads: readonly PendingRead[]): void {
@@ -101,7 +101,8 @@ function sendRound(state: RaftState, leader: LeaderState, reads: readonly Pendin
     (id) => id === state.nodeId || leader.progress.get(id)?.confirmedLastReads === true,
   );
   for (const progress of leader.progress.values()) {
-    // A follower cannot serve its read until it knows that the index is committed.
+    // A follower that forwarded one of these reads also needs a heartbeat, because it cannot serve
+    // the read until it learns that the read index is committed.
     const needsCommit =
       progress.sentCommit < state.commitIndex && reads.some(({ from }) => from === progress.id);
     if (!knowsFastestQuorum || progress.confirmedLastReads || needsCommit) {

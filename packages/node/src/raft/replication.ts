@@ -6,8 +6,8 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
 
 /**
  * How many times in a row a new commit index may be announced without waiting for a tick (see
- * {@link announceCommit}). Enough for a short series of writes, such as opening a session, granting
- * a lease, taking a lock and a put.
+ * {@link announceCommit}). This is enough for a short series of writes, for example: open a
+ * session, grant a lease, take a lock, put a key.
  */
 const COMMIT_ANNOUNCEMENTS_MAX = 4;
 
@@ -23,10 +23,10 @@ export function replicate(state: RaftState, leader: LeaderState): void {
 
 /**
  * Sends a new commit index in an extra heartbeat, so that watchers at followers need not wait for
- * the next tick. It first waits until all entries have been handed to the state machine, so that
- * the clients that wrote them get their replies first. Each announcement uses up one of
- * `announcementsLeft`. A busy leader soon has none left, but its next AppendEntries carries the
- * commit index anyway.
+ * the next tick. Nothing is sent until all entries have been handed to the state machine, so that
+ * the writing clients get their replies first.
+ * Each announcement decrements `announcementsLeft`. A busy leader soon reaches 0, but its next
+ * AppendEntries carries the commit index anyway.
  */
 export function announceCommit(state: RaftState, leader: LeaderState): void {
   const { announcementsLeft = 0 } = leader;
@@ -39,9 +39,10 @@ export function announceCommit(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Allows {@link announceCommit} one more announcement on each tick at which every entry is
- * committed. `state.revision` is the version of the core's behavior: it is below 3 only when
- * replaying a trace from a release that made no announcements.
+ * Called on each tick to allow {@link announceCommit} one more announcement, provided that every
+ * entry is committed.
+ * `state.revision` is the version of the Raft algorithm, not a store revision. Announcements need
+ * version 3. Lower versions are used only to replay traces recorded by older releases.
  */
 export function tickCommitAnnouncements(state: RaftState, leader: LeaderState): void {
   if (state.commitIndex < state.log.lastIndex || state.revision < 3) return;

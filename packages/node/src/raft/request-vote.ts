@@ -31,7 +31,10 @@ export function ignoresCandidate(state: RaftState, from: NodeId, request: Reques
   return !plainElections || leaseReads || !isVoter(state.configuration, from);
 }
 
-/** Replies as it would to a RequestVote, without changing any state (Diss. §9.6). */
+/**
+ * Handles a PreVote: tells the sender whether this node would grant it a real vote, without
+ * changing any state (Diss. §9.6).
+ */
 export function handlePreVote(state: RaftState, from: NodeId, request: PreVote): void {
   const refusal = preVoteRefusal(state, from, request);
   if (refusal !== null) state.observer?.refuses(refusal, false);
@@ -73,10 +76,10 @@ function voteRefusal(state: RaftState, from: NodeId, request: RequestVote): Refu
 }
 
 /**
- * Whether a leader's lease may rely on this voter withholding its vote (Diss. §6.4.1).
- * {@link ignoresCandidate} is not enough, because it covers only requests from a later term.
- * Another server's reply may have moved this voter to the candidate's term before the vote request
- * arrived.
+ * Whether this voter must refuse to vote, because the leader may still hold a read lease (Diss.
+ * §6.4.1). {@link ignoresCandidate} protects the lease only against requests from a later term. But
+ * this voter may already be in the candidate's term when the request arrives, having learned of
+ * that term from another server's reply.
  */
 function isBoundByLease(state: RaftState, { leadershipTransfer }: RequestVote): boolean {
   return state.config.leaseReads && !leadershipTransfer && hasRecentLeader(state);
@@ -92,9 +95,9 @@ function grantVote(state: RaftState, candidateId: NodeId): void {
 }
 
 /**
- * Why the candidate's log is not up to date enough for a vote, or null. If this node has lost
- * entries to disk damage, `voteFloor` is where its log ended before, and the candidate's log must
- * be at least as up to date as that too.
+ * Why the candidate's log is not up to date enough for a vote, or null. If disk damage has
+ * shortened this node's log, `voteFloor` is the last entry that the log had before the damage. The
+ * candidate's log is then compared with that entry too.
  */
 function checkCandidateLog(state: RaftState, request: PreVote | RequestVote): Refusal | null {
   const candidateLastEntry = { index: request.lastLogIndex, term: request.lastLogTerm };

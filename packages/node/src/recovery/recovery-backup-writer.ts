@@ -53,10 +53,9 @@ export class RecoveryBackupWriter {
   }
 
   /**
-   * Returns the size of the finished backup. If there is none yet, starts writing it unless that is
-   * under way, and returns null.
-   *
-   * @throws the error of the last attempt, once. The next call starts another.
+   * Returns the size of the finished backup, or null if it is not finished. Starts writing the
+   * backup if no attempt is running.
+   * @throws the error of a failed attempt, once. The next call starts a new attempt.
    */
   getSizeOrStartWriting(): number | null {
     const failure = this.#failure;
@@ -90,7 +89,7 @@ export class RecoveryBackupWriter {
 
   async #write(): Promise<void> {
     const { sealedData, application, log } = this.#options;
-    // Garbage-collects the store that the node had as a member, before a second one is built.
+    // Free the memory of the store that the node used as a member, before building the new store.
     forceGarbageCollection();
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);

@@ -21,8 +21,9 @@ const CHUNK_BYTES = 1024 * 1024;
 type Refusal = Pick<ErrorReply, "code" | "message">;
 
 /**
- * The running node that owns a {@link SealedNode}. During the recovery it is not a member of any
- * cluster: it keeps its port open, and waits for the new cluster to be created.
+ * The running node that owns a {@link SealedNode}. While a cluster is being recovered from a lost
+ * quorum, this node is not a member of any cluster. It keeps its port open, and waits for the new
+ * cluster to be created.
  */
 interface WaitingNodeHandle {
   readonly status: WaitingStatus;
@@ -46,8 +47,8 @@ export interface SealedNodeOptions {
 /**
  * Serves recovery requests on a node that survived its cluster's loss of quorum. The node is
  * "sealed": it no longer takes part in Raft, and its data is frozen, so that a new cluster can be
- * restored from that data. The seal is the record of this on disk, and includes the recovery plan
- * (docs/internals/decisions/0032-recovery-is-a-restore.md).
+ * restored from that data. An on-disk record, called the seal, marks the node as sealed and holds
+ * the recovery plan (docs/internals/decisions/0032-recovery-is-a-restore.md).
  */
 export class SealedNode {
   readonly #options: SealedNodeOptions;
@@ -67,19 +68,20 @@ export class SealedNode {
   }
 
   /**
-   * The stored records of the `hold-upgrades` setting. That setting keeps the old data format until
-   * an operator finishes the upgrade. The new cluster must inherit these records, even if the
-   * members that had the setting are lost.
+   * The stored rows that record the members' `hold-upgrades` setting. With that setting, a cluster
+   * keeps its old data format until an operator finishes the upgrade. The new cluster must inherit
+   * these rows, even if the members that had the setting are lost.
    */
   get upgradeHoldRows(): PeerRows {
     return this.#options.sealedData.seal.hold ?? [];
   }
 
   /**
-   * Whether the node may accept this reservation. A reservation is a promise to be one of the
-   * `founders`, the initial members of a new cluster. The new cluster must be restored from a
-   * backup, because an empty cluster must never replace the node's data. The `founders` must be
-   * exactly the survivors in the recovery plan.
+   * Whether the node may accept a reservation, which is a promise to be an initial member of a new
+   * cluster. There are two conditions:
+   * - The new cluster is restored from a backup. An empty cluster must never replace the node's
+   * data.
+   * - Its initial members (`founders`) are exactly the survivors in the recovery plan.
    */
   allowsReservation({ founders, restore }: Reservation): boolean {
     const names = this.#options.sealedData.seal.plan.survivors.map(({ name }) => name);

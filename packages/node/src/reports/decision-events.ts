@@ -18,8 +18,9 @@ type Reason = Transition | FollowReason;
 /**
  * Emits an event for each decision of the Raft core, such as a vote or a role change. The core
  * announces its reason just before it acts, so the reason is saved until the new state is visible.
- * The core may make many decisions between two calls of `onStep`. Each decision is therefore
- * reported before the next message or decision changes the state again.
+ * Waiting for `onStep` would be too late: the core may make many decisions before that method is
+ * called. Each decision is therefore reported before the next message or decision changes the state
+ * again.
  */
 export class DecisionEvents implements Observer {
   /**
@@ -89,6 +90,10 @@ export class DecisionEvents implements Observer {
     this.#emit("voteRefused", "warning", text, details);
   }
 
+  /**
+   * Called just before the core deletes its log entries from `firstIndex` onwards, because they
+   * conflict with the leader's.
+   */
   truncates({ index: firstIndex, term }: EntryId): void {
     const { leaderId, lastLogIndex: lastIndex } = this.#reportChanges();
     const count = lastIndex - firstIndex + 1;

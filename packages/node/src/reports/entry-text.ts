@@ -78,7 +78,7 @@ function applicationText(command: Uint8Array): string {
   );
 }
 
-/** Names only, so that no password hash is shown. */
+/** Describes a change by its kind, user and role only, so that no password hash is shown. */
 function accessText(change: AccessChange): string {
   const names = [
     ...("user" in change ? [change.user] : []),

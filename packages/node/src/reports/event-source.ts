@@ -19,7 +19,7 @@ const THROTTLE_MS = 1000;
  * exchanges. It only observes.
  */
 export class EventSource implements DriverObserver {
-  /** The owner must register this as the Raft core's observer. */
+  /** Must be registered as the Raft core's observer by the code that creates this `EventSource`. */
   readonly decisions: DecisionEvents;
   readonly #options: EventSourceOptions;
   #commitReportedAtMs = Number.NEGATIVE_INFINITY;

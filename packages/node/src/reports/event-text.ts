@@ -84,7 +84,10 @@ function timeoutText({ before, leaderSilenceMs, downLeader }: DecisionContext): 
   return `heard nothing from ${before.leaderId} for ${formatDuration(leaderSilenceMs)}`;
 }
 
-/** The core's reason to refuse `request`, as a clause. `view` is its state at that moment. */
+/**
+ * Explains why the Raft core refused `request`, as part of a sentence. `view` is the core's state
+ * at that moment.
+ */
 export function voteRefusalText(
   reason: Refusal,
   request: RequestVote | PreVote,

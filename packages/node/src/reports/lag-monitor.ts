@@ -5,15 +5,16 @@ import type { PeerView, RaftView } from "../raft/index.ts";
 import type { NodeIdentity } from "./node-status.ts";
 
 /**
- * A follower may take this long, or three election timeouts if longer, to store a committed entry.
+ * The lag limit is how long a follower may take to store a committed entry. It is one second or
+ * three election timeouts, whichever is longer.
  */
 const LAG_LIMIT_MIN_MS = 1000;
 const LAG_LIMIT_ELECTION_TIMEOUTS = 3;
 
 /**
- * The time limit is multiplied by this factor for an uncommitted entry. No quorum has stored such
- * an entry yet, so the delay is more likely due to a large entry on a slow network than to this
- * follower.
+ * The lag limit is multiplied by this factor for an uncommitted entry. No quorum has stored such an
+ * entry yet, so the follower is probably not at fault. A large entry on a slow network is the
+ * likelier cause.
  */
 const UNCOMMITTED_LAG_LIMIT_FACTOR = 10;
 

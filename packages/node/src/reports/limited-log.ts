@@ -13,8 +13,8 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Limits the rate of each kind of log line, so that no client can fill the disk or drown out other
- * lines. The next line of that kind reports the number of dropped lines in `skipped`.
- * Access-control changes are always logged, because only `root` can cause them.
+ * lines. After lines have been dropped, the next logged line of the same kind gives their number in
+ * `skipped`. Access-control changes are always logged, because only `root` can cause them.
  */
 export function rateLimitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
   const kinds = new Map<string, { tokens: number; atMs: number; skipped: number }>();

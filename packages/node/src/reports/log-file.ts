@@ -4,8 +4,9 @@ import type { DestinationStream } from "pino";
 import { makeFolder } from "@quorate/wire/files";
 
 /**
- * To tell whether a rotated file duplicates the current log, this many bytes are compared at its
- * start and its end. That is enough, because the lines have timestamps.
+ * A crash during rotation can leave `<path>.1` as a duplicate of the log. To detect that, this many
+ * bytes at the start and at the end of `<path>.1` are compared with the log. That is enough,
+ * because the lines have timestamps.
  */
 const DUPLICATE_CHECK_BYTES = 256;
 
@@ -24,9 +25,9 @@ export interface LogFileOptions {
 /**
  * Appends lines to a file synchronously. Lines that cannot be written are dropped, so a full disk
  * never stops the node.
- *
- * Rotation copies and truncates instead of renaming, because the process's standard error, where
- * the runtime reports fatal errors, has its own descriptor for the same file.
+ * Rotation copies the file and then truncates it. The process's standard error has its own
+ * descriptor for this file, so after a rename the runtime's fatal errors would go to the rotated
+ * file.
  */
 export class LogFile implements DestinationStream {
   readonly #options: LogFileOptions;
@@ -87,8 +88,8 @@ export class LogFile implements DestinationStream {
   }
 
   /**
-   * The line that starts the file after a rotation: the process's first log line, with an added
-   * field `again` that holds the current time.
+   * The line that starts the file after a rotation. It repeats the process's first log line, and
+   * adds the field `again`, whose value is the time of the rotation.
    */
   #header(): string {
     const line = this.#firstLine;

@@ -27,7 +27,10 @@ function onlyAddsOrigin(before: Configuration, after: Configuration): boolean {
   return isOriginAdded && memberText(before) === memberText(after);
 }
 
-/** This node was removed from the cluster, at or before the configuration in entry `index`. */
+/**
+ * The event that reports this node's removal from the cluster. The removal happened at or before
+ * log entry `index`.
+ */
 export function retiredEvent(index: number): EventDraft {
   return {
     kind: "retired",

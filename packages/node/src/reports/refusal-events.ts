@@ -6,8 +6,8 @@ import type { Telemetry } from "./telemetry.ts";
 const PEERS_MAX = 64;
 
 /**
- * Rejections that only an operator can resolve. Others may be transient: a peer that is not a
- * member yet may be one in a moment.
+ * Rejections that only an operator can resolve. Others may be transient: for example, a peer that
+ * is rejected as a non-member may be about to be added.
  */
 const PERMANENT: readonly HelloRefused["code"][] = [
   "otherHistory",
@@ -25,7 +25,10 @@ export class RefusalEvents {
     this.#telemetry = telemetry;
   }
 
-  /** This node connected to `peer`, which rejected it. */
+  /**
+   * Reports that `peer` refused this node's connection. If `isFromCopy`, the problem is the peer's
+   * own: it runs on a copied data directory, and is therefore excluded from Raft.
+   */
   refusedBy(peer: NodeId, refusal: HelloRefused): void {
     const what = isFromCopy(refusal) ? `found that ${peer} is excluded` : `was refused by ${peer}`;
     this.#report(peer, what, refusal);

@@ -60,8 +60,8 @@ export class StartProgress {
   #totalBytes: BytesByPart | null = null;
   #percent = 0;
   /**
-   * The number of updates so far, written as `moves`. It makes the file change even while the
-   * percentage stands still.
+   * The number of updates so far. It goes into the file's `moves` field, so that the file changes
+   * even while the percentage stays the same.
    */
   #updateCount = 0;
   #lastByteCounts = "0,0";
@@ -134,7 +134,8 @@ export class StartProgress {
 
   /** Overwrites without truncating, so that a concurrent reader never sees an empty file. */
   #overwriteFile(text: string): boolean {
-    // Opened by name each time, because another process that failed to start may have removed it.
+    // Reopen the file each time, because another process that failed to start may have removed the
+    // file.
     const file = openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600);
     try {
       writeSync(file, `${text.padEnd(PADDED_UPDATE_BYTES)}\n`, 0);

@@ -32,9 +32,9 @@ export class StoreMonitor {
   }
 
   /**
-   * Acts only on the leader's periodic maintenance entries, whose result is "maintained". Such an
-   * entry may carry the leader's state hash: `isConfirmed` means that this node's hash matched it,
-   * and `difference` is set if it did not.
+   * Checks the store after each of the leader's periodic maintenance entries, and ignores other
+   * entries. A maintenance entry may carry the leader's state hash. `result.isConfirmed` is set if
+   * this node's hash matches, and `result.difference` if it does not.
    */
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
@@ -60,9 +60,9 @@ export class StoreMonitor {
   }
 
   /**
-   * Clears the divergence alarm, because this node's state hash matched the leader's. That also
-   * happens when a diverged node becomes the leader itself. The divergence is still reported then,
-   * because the other members now differ from their leader and raise the alarm.
+   * Clears the divergence alarm, because this node's state hash matched the leader's. A diverged
+   * node that becomes the leader also clears its alarm, since it now compares against its own hash.
+   * The other members then differ from their leader, so they raise the alarm instead.
    */
   #clearDivergenceAlarm(index: number): void {
     if (this.differsFrom === null) return;

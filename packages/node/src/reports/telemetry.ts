@@ -24,8 +24,8 @@ import {
 import type { Storage } from "../ports/storage.ts";
 
 /**
- * A subscriber to a node's status and events. Notifications carry no data: the subscriber fetches
- * it when ready.
+ * A subscriber to a node's status and events. A notification only says that something has changed.
+ * The subscriber fetches the new status or events when it is ready for them.
  */
 export interface TelemetryListener {
   onStateChanged(): void;

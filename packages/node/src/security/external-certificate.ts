@@ -68,9 +68,9 @@ export async function checkExternalCertificate(
   for (const each of [leaf, ...issuers]) checkValidityPeriod(fileOf(each), each, nowMs);
   const credentials: TlsCredentials = {
     ca: trustedCas.map(String),
-    // Put currently valid certificates first, because the chain may have several certificates for
-    // the same CA. A peer keeps only the first certificate of each CA, and later uses that
-    // certificate to check that the open connection is still trusted.
+    // Put currently valid certificates first. The chain may have several certificates for the same
+    // CA, and a peer keeps only the first of them. The peer later uses that certificate to check
+    // that the open connection is still trusted.
     cert: presentedChain
       .filter(({ validTo }) => Date.parse(validTo) > nowMs)
       .toSorted((a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)))

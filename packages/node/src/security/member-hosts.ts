@@ -34,7 +34,7 @@ export class MemberHosts {
     this.#resolve();
   }
 
-  /** A node has connected from this `host:port`. */
+  /** Records the source `host:port` of a connection that presented a node certificate. */
   learn(address: string): void {
     const ip = stripIpv4Mapping(parseAddress(address)?.host ?? "");
     this.#observedIps.delete(ip);

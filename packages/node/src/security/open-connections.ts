@@ -36,24 +36,29 @@ type PlaintextStatus = Pick<
 >;
 
 /**
- * A node's connections in both directions. TLS checks a certificate only once, so this closes a
- * connection whose certificate has since expired or lost its trust.
+ * Tracks a node's incoming and outgoing connections. TLS checks a certificate only during the
+ * handshake. This class closes a connection if its certificate later expires or is no longer
+ * trusted.
  */
 export class OpenConnections {
   readonly #options: OpenConnectionsOptions;
   readonly #plaintext = new Set<TrackedConnection>();
   readonly #withCertificate = new Set<TrackedConnection>();
-  /** The connections whose certificates `#trust` has yet to check. */
+  /**
+   * The connections whose certificates still have to be checked against the current CAs and
+   * revocation lists.
+   */
   #awaitingTrustCheck = new Set<TrackedConnection>();
   /**
-   * The check against the current CAs and revocation lists. Null until a CA is removed, or a
-   * revocation list changes.
+   * `check` verifies certificates against the current CAs and revocation lists, which were loaded
+   * at `sinceMs`. Null as long as no CA has been removed and no revocation list has changed,
+   * because the handshake's own check is then enough.
    */
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
   /**
    * The next time at which a CA certificate becomes valid or expires. All connections are rechecked
-   * then, because a CA can have several certificates. From that time on, a connection's chain may
-   * depend on a different certificate of its CA, and that certificate may be revoked.
+   * then. For example, a CA may have two certificates, A and B, of which B is revoked. Once A
+   * expires, a connection's chain can only go through B, so it is no longer trusted.
    */
   #recheckAtMs = Infinity;
   readonly #unsubscribe: (() => void) | undefined;

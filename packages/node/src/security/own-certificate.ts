@@ -14,7 +14,7 @@ import type { TlsFile } from "./tls-files.ts";
 import { fileError } from "./tls-files.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
-/** Clocks differ, so a new certificate is valid from this long ago. */
+/** A new certificate's validity starts this far in the past, to allow for clock skew. */
 const BACKDATED_MS = 3_600_000;
 const LIFETIME_MS = 30 * 86_400_000;
 

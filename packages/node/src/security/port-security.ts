@@ -22,8 +22,8 @@ import type { TlsMaterial } from "./tls-material.ts";
 import type { SecurityFlags } from "../storage/directory/seal.ts";
 
 /**
- * A node's certificate and the CAs that it trusts. It has no `close`, because the code that opened
- * the {@link TlsMaterial} also closes it.
+ * A node's certificate and the CAs that it trusts. This type omits `close`, because only the owner
+ * of the {@link TlsMaterial} may close it.
  */
 export type NodeTls = Pick<TlsMaterial, "current" | "facts" | "isExternal" | "onChange">;
 
@@ -64,8 +64,8 @@ export class PortSecurity implements SecurityFlags {
   /** The TLS configuration for a listener. Undefined without a certificate. */
   readonly listenerSecurity: ListenerSecurity | undefined;
   /**
-   * The rules for client connections on the native port. The component that serves them must set
-   * this before the port is opened.
+   * The rules for client connections on the port of Quorate's own protocol. The component that
+   * serves those clients must set this field before the port is opened.
    */
   clientRules: ClientRules | undefined;
   readonly #options: PortSecurityOptions;
@@ -128,15 +128,15 @@ export class PortSecurity implements SecurityFlags {
     return this.#options.tls?.isExternal === true;
   }
 
-  /** Whether the node can have no connections at all: see {@link KEY_MISSING}. */
+  /** Whether TLS is required but the node has no certificate. It then refuses all connections. */
   get isKeyMissing(): boolean {
     return this.isTlsRequired && !this.hasCertificate;
   }
 
   /**
-   * Opens a port. `accept` is called only if the remote side's certificate matches the identity in
-   * its hello message, or for a plaintext connection while TLS is not required.
-   *
+   * Opens a port. A TLS connection reaches `options.accept` only if its certificate matches the
+   * identity in its hello, the protocol's first message. A plaintext connection reaches it only
+   * while TLS is not required.
    * @throws ListenError if the address cannot be bound.
    */
   async listen(
@@ -196,7 +196,10 @@ export class PortSecurity implements SecurityFlags {
     this.#options.meter?.onRejected(error);
   }
 
-  /** Sets the other members' `host:port`. Sockets from their hosts are admitted first. */
+  /**
+   * Sets the other members' `host:port`. Connections from their hosts get priority when TLS
+   * handshakes have to wait.
+   */
   setMembers(addresses: readonly string[]): void {
     if (this.hasCertificate) this.#memberHosts.set(addresses);
   }
@@ -242,7 +245,7 @@ export class PortSecurity implements SecurityFlags {
   }
 
   #trackOrClose(connection: TrackedConnection): void {
-    // TLS may have become required while the hello waited for its reply.
+    // TLS may have become required during this connection's handshake.
     if (this.isTlsRequired && !connection.isEncrypted) connection.close();
     else this.#connections.add(connection);
   }

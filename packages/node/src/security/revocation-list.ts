@@ -69,8 +69,8 @@ export class RevocationList {
   }
 
   /**
-   * Whether the list and the certificate have the same issuer name. Compares bytes, so it misses a
-   * name that is encoded as another ASN.1 string type.
+   * Whether the list and the certificate have the same issuer name. Compares bytes, so the result
+   * is false if they encode the same name with different ASN.1 string types.
    */
   hasIssuerNameOf({ raw }: X509Certificate): boolean {
     const [, issuer] = sequencesOf(parseSignedStructure(raw)[0]);
@@ -116,8 +116,9 @@ function parseSignedStructure(der: Buffer): DerElement[] {
 }
 
 /**
- * The SEQUENCE fields of the signed part of a certificate or a revocation list: the algorithm, the
- * issuer and, in a list, its entries.
+ * The SEQUENCE fields in the signed data of a certificate or a revocation list. The first is the
+ * algorithm, and the second is the issuer. In a revocation list, the third holds the revoked
+ * entries.
  */
 function sequencesOf(signedData: DerElement | undefined): DerElement[] {
   return elementsOf(signedData?.content).filter(({ tag }) => tag === SEQUENCE);

@@ -22,15 +22,19 @@ export interface TlsEnvironment {
   readonly wallMs?: () => number;
 }
 
-/** Polling, unlike `fs.watch`, also notices swapped symbolic links and files on network mounts. */
+/**
+ * How often the TLS files are checked for changes. Polling, unlike `fs.watch`, also notices swapped
+ * symbolic links and works on network mounts.
+ */
 const POLL_MS = 2000;
-/** Changed files are read once they have stayed the same for this long. */
+/** After a change, the files are not read until they have stayed the same for this long. */
 const SETTLE_MS = 250;
 const RETRY_MS = 60_000;
 const DAY_MS = 86_400_000;
 /**
- * The node renews its certificate if the clock is set back by this much. Certificates are backdated
- * by only an hour, so a larger step could make the current one not yet valid.
+ * The node renews its certificate if the clock is set back by this much. A certificate is valid
+ * from one hour before it was issued. If the clock went back by more than that hour, the
+ * certificate would be rejected as not yet valid.
  */
 const CLOCK_SET_BACK_MAX_MS = 1_800_000;
 
@@ -160,7 +164,10 @@ export class TlsMaterial {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Reads the files now. If they are unusable, it adds to {@link warnings} and does not reject. */
+  /**
+   * Reads the files now. If they are unusable, the problem is added to {@link warnings}, and the
+   * promise still resolves.
+   */
   reload(): Promise<void> {
     return this.#enqueue(async () => {
       const before = this.current;

@@ -75,12 +75,12 @@ export class TrustCheck {
   }
 
   /**
-   * Whether `authority` has a valid, unrevoked path to a root. `tls-ca` may also hold intermediate
-   * CAs, which their own issuers can revoke. `visited` keeps cross-signed CAs from vouching for
-   * each other.
-   * Expired certificates are skipped. A renewed CA may be listed with both its old and its current
-   * certificate, and nobody revokes the expired one. A path through it would keep the CA trusted
-   * after its current certificate was revoked.
+   * Whether `authority` has a valid, unrevoked path to a root. The configured CAs (the `tls-ca`
+   * setting) may include intermediates, which their own issuers can revoke. `visited` keeps
+   * cross-signed CAs from vouching for each other.
+   * Expired certificates are skipped. After a renewal, a CA may be listed with both its expired and
+   * its current certificate. To revoke that CA, an operator revokes only the current certificate,
+   * so a path through the expired certificate would keep the CA trusted.
    */
   #leadsToRoot(authority: X509Certificate, nowMs: number, visited: Set<X509Certificate>): boolean {
     if (visited.has(authority) || !isValidAt(authority, nowMs)) return false;

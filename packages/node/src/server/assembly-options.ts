@@ -30,7 +30,7 @@ export interface PeerRefusal {
 export interface PortLimits {
   /** Maximum number of open sockets, including those that have not sent a hello. */
   readonly connectionsMax: number;
-  /** A socket that has not sent a hello by then is closed. */
+  /** A socket is closed if it has not sent a hello (the handshake message) within this time. */
   readonly helloTimeoutMs: number;
   /** A client that sends nothing, or reads no replies, for `silenceMs` is disconnected. */
   readonly keepAlive: { readonly intervalMs: number; readonly silenceMs: number };
@@ -49,8 +49,8 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
   /** Default: the driver's. */
   readonly snapshotChunkMaxBytes?: number;
   /**
-   * The memory budget for clients. Default: a new budget, sized for the store's quota on a host
-   * without a memory limit.
+   * Limits the memory used to serve clients. Default: a new budget, whose size is computed from the
+   * store's quota, assuming that the host has no memory limit.
    */
   readonly budget?: MemoryBudget;
   readonly portLimits: PortLimits;
@@ -88,8 +88,8 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
    */
   readonly sealing?: SealOptions | undefined;
   /**
-   * The record of the Raft core's recent steps, for the core that `createCore` returns. Absent if
-   * the node is not traced.
+   * Records the recent steps of the Raft core that `createCore` returns. Absent if the node is not
+   * traced.
    */
   readonly trace?: NodeTrace;
   readonly stack: NetworkStack;

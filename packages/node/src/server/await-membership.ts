@@ -40,8 +40,8 @@ export interface WaitingDependencies {
   readonly monitor?: OpenMonitor | null;
   readonly etcd?: EtcdPortHandle | null;
   /**
-   * Present while this node waits for a recovery to finish. `quorate recover` has then sealed the
-   * node: it has left its old cluster, and its log is frozen.
+   * Present if `quorate recover` has sealed this node. A sealed node has left its old cluster and
+   * frozen its log, and waits for the recovery to finish.
    */
   readonly sealed?: SealedNode;
   readonly signal?: AbortSignal | undefined;

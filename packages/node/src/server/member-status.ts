@@ -60,9 +60,10 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     keyCount: store.keyCount,
     clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
     storageBytes: directory.sizeBytes(),
-    // `hold.isHeld` means that a data format upgrade waits for `quorate finish-upgrade`. If that
-    // command was interrupted, the data directory may already require a newer format than the store
-    // uses. The node then cannot be downgraded, so report the directory's format.
+    // `upgradeHold.isHeld` means that a data format upgrade is waiting for `quorate
+    // finish-upgrade`. If that command was interrupted, the data directory may already require a
+    // newer format than the store uses. The node then cannot be downgraded, so report the
+    // directory's format.
     format: formatNumberOfLevel(upgradeHold.isHeld ? directory.requiredLevel : store.level),
     newestFormat: formatNumberOfLevel(NEWEST_LEVEL),
     isUpgradeHeld: upgradeHold.isHeld,
@@ -114,8 +115,8 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
 }
 
 /**
- * If the application's state was not hashed for this status, the version of the hash that was
- * skipped. Otherwise null.
+ * Null if this status includes a hash of the application's state. Otherwise the version number that
+ * the omitted hash would have had.
  */
 function skippedHashVersion(
   { store }: Dependencies,

@@ -64,10 +64,11 @@ import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { buildStatus } from "./member-status.ts";
 
 /**
- * Creates the components of one node, and passes the driver's events to them. Each component
- * receives this object as its dependencies, typed as an interface that exposes only the components
- * in lower layers. Whoever creates the assembly (its owner) supplies the real or simulated
- * environment, and starts and stops the node.
+ * Creates the components of one node, and passes the driver's events to them. Components find each
+ * other through this object. Each sees it through a narrow interface that lists only the components
+ * in lower layers.
+ * Whoever creates the assembly (its owner) supplies the real or simulated environment, and starts
+ * and stops the node.
  */
 export class NodeAssembly implements ServiceDependencies {
   readonly config: EffectiveConfig;
@@ -98,8 +99,8 @@ export class NodeAssembly implements ServiceDependencies {
   /** Keeps the old data format until an operator finishes an upgrade. */
   readonly upgradeHold: UpgradeHold;
   /**
-   * Keeps the log entry that upgrades the data format from reaching members that run an older
-   * release.
+   * A log entry upgrades the data format. This guard ensures that members on an older release never
+   * receive that entry.
    */
   readonly upgradeGuard: UpgradeGuard;
   /** Decides whether this node may exchange Raft messages. */
@@ -150,10 +151,12 @@ export class NodeAssembly implements ServiceDependencies {
     this.meter = options.meter;
     this.#startedMs = clock.nowMs();
 
-    // The driver is created after its observers, so their constructors must not use it.
+    // Many of the components below are created before the driver, so their constructors must not
+    // use `this.driver`.
     this.#securityFlags = new DurableFlags(directory, () => store.access);
     this.security = this.#createSecurity();
-    // The store may have been restored from a snapshot that was installed just before a crash.
+    // The node may have crashed after installing a snapshot, but before saving the snapshot's
+    // security flags in the data directory. So take the flags from the store now.
     this.#enforceSecurityFlags();
     this.transport = this.#createTransport();
     this.telemetry = new Telemetry(this);
@@ -497,9 +500,9 @@ export class NodeAssembly implements ServiceDependencies {
     this.#startupReplay.onApplied(this.driver.lastApplied);
     this.access.notifyIfAccessChanged();
     this.router.onApplied();
-    // Schedule the reply scheduler now, so that three things happen in order: the watch events are
-    // queued, the scheduler sends them, and the write's own reply is flushed. A client that both
-    // writes and watches then gets the events and the reply in one socket write.
+    // `watches.onApplied` schedules a task that queues the watch events. Schedule their sending
+    // right behind that task, so that it runs before the write's own reply is flushed. A client
+    // that both writes and watches then gets the events and the reply in one socket write.
     if (this.watches.onApplied()) this.#replyScheduler.schedule();
     this.backups.onApplied();
   }
@@ -536,8 +539,8 @@ export class NodeAssembly implements ServiceDependencies {
   }
 
   /**
-   * The store level is the version of the data format. This keeps releases that do not support the
-   * current level from opening the directory or receiving the log.
+   * Prevents releases that are too old for the store's data format from opening the directory or
+   * receiving the log. `store.level` is the version of that format.
    */
   #enforceStoreLevel(): void {
     this.directory.requireStoreLevel(this.store.level);
@@ -567,7 +570,7 @@ export class NodeAssembly implements ServiceDependencies {
 
   /**
    * Creates the observer that proposes the cluster's origin if there is none yet. The origin is a
-   * record of a unique id and the initial members.
+   * log record that gives the cluster a unique id and lists its initial members.
    */
   #createOriginKeeper(): OriginKeeper {
     const { nodeId, incarnation } = this.identity;

@@ -10,9 +10,8 @@ import {
 import type { DirectoryListener, SqliteStorage } from "../storage/index.ts";
 
 /**
- * Opens the data directory, creating it first if `config.bootstrap` or `config.join` is set.
- * Addresses that have changed since the last start are durable on return.
- *
+ * Opens the data directory, creating it first if `config.bootstrap` or `config.join` is set. Before
+ * returning, it persists any node addresses that have changed since the last start.
  * @throws StorageError if the directory does not match the configuration, or cannot be used.
  */
 export async function openDirectory(
@@ -43,8 +42,9 @@ export async function openDirectory(
 }
 
 /**
- * The configured address of each node name, including this node's. A node that joined automatically
- * has a member id such as `n1.3fa9c2`, and uses the address of its name, `n1`.
+ * Maps each configured node name, including this node's, to its address. A node that joined
+ * automatically has a member id with a suffix, such as `n1.3fa9c2`. Its address is listed under the
+ * plain name, `n1`.
  */
 export function startupAddresses(config: NodeConfig): Map<NodeId, string> {
   const addresses = new Map(config.initialCluster.map(({ id, address }) => [id, address]));

@@ -22,7 +22,7 @@ export interface EtcdPortHandle {
   /** Tells the port whether the node is waiting for a cluster, loading, serving or stopping. */
   setPhase(phase: NodePhase): void;
   serve(parts: NodeParts, security: PortSecurity): void;
-  /** Sends clients elsewhere, and waits briefly for the calls in progress. */
+  /** Tells clients to reconnect to another node, and waits briefly for the calls in progress. */
   drain(): Promise<void>;
   /** Fails every call, now and from now on. */
   halt(): void;

@@ -55,9 +55,9 @@ export function abortOnDiskFailure(log: Logger, error: Error): void {
 }
 
 /**
- * Exits because this node's data can no longer join the cluster, as after a restore or recovery.
- * Waits until the server has released its directory, and uses an exit code that systemd does not
- * restart.
+ * Exits because this node's data can no longer be used in the cluster, for example after a restore
+ * or recovery. Waits until the server has released its directory. The exit code tells systemd not
+ * to restart the node.
  */
 export async function exitAsSuperseded(
   log: Logger,
@@ -86,9 +86,11 @@ const INIT_PID = 1;
 const STDIO_DESCRIPTORS = [0, 1, 2] as const;
 
 /**
- * Handles stop and reload signals explicitly, from startup on. The default actions are unsuitable
- * for two reasons. Node.js restores them at startup, so SIGHUP would kill the process even under
- * `nohup`. And they do not apply to PID 1 of a container, which would ignore SIGTERM.
+ * Handles stop and reload signals, from startup on. The signals' default actions are unsuitable for
+ * two reasons:
+ * - Node.js resets ignored signals to their defaults at startup, so SIGHUP would kill the process
+ * even under `nohup`.
+ * - PID 1 of a container has no default actions, so it would ignore SIGTERM.
  */
 export class SignalHandler {
   readonly #log: Logger;
@@ -99,8 +101,8 @@ export class SignalHandler {
   #server: Pick<QuorateServer, "stop"> | null = null;
   #isStopping = false;
   /**
-   * A stop signal that arrived before the server had started. It is handled later only if this
-   * process is PID 1 of a container.
+   * A stop signal that arrived before the server had started. PID 1 of a container handles the
+   * signal after startup. Any other process exits at once.
    */
   #pendingSignal: NodeJS.Signals | null = null;
 

@@ -79,9 +79,9 @@ export interface ServerDependencies {
    */
   readonly onHalted?: (error: Error) => void;
   /**
-   * Called once, after the server has halted because a restored or recovered cluster has superseded
-   * its cluster, or because the leader contradicts its committed entries. The server cannot rejoin
-   * with this data directory.
+   * Called once, after the server has halted and cannot rejoin with this data directory. There are
+   * two causes: a restore or recovery has replaced the cluster, or the leader's log conflicts with
+   * entries that this server has committed.
    */
   readonly onReplaced?: (error: Error) => void;
   /**
@@ -92,7 +92,10 @@ export interface ServerDependencies {
   readonly onSealed?: () => void;
   /** Called when a peer refuses a connection from this server. */
   readonly onRefused?: (refused: PeerRefusal) => void;
-  /** Called when a node with `autoJoin` and without data is listening, and begins to wait. */
+  /**
+   * Called when the node has opened its port and begins waiting to join a cluster. This happens
+   * only with `autoJoin`, on a node that has no data yet.
+   */
   readonly onWaiting?: (listenAddress: string) => void;
   /**
    * Aborts the wait that `onWaiting` reports. {@link startServer} then rejects with the signal's
@@ -126,7 +129,8 @@ export async function startServer(
   dependencies: ServerDependencies = {},
 ): Promise<QuorateServer> {
   checkNodeConfig(givenConfig);
-  // A plain copy, because later spreads would drop getters and inherited fields, such as `security`.
+  // Copy the configuration into a plain object. The caller may define fields such as `security`
+  // through getters or inheritance, and a later `{ ...config }` would lose them.
   const config = await withNodeNameAndAddresses(withDefaults(givenConfig) as NodeConfig);
   const { clock = systemClock } = dependencies;
   const log = rateLimitedLog(dependencies.log ?? silentLogger(), clock);
@@ -394,7 +398,7 @@ export class QuorateServer {
       this.#storage.guard.check();
       markReplaced(dataDirectory, { ...replacement, time: new Date().toISOString() });
     } catch (error) {
-      // The server stops anyway. After a restart it learns again that its cluster was superseded.
+      // The server stops anyway. After a restart it learns again that its cluster was replaced.
       this.#log.warn({ err: error }, "could not record that its lineage was replaced");
     }
     const error = replacedError(dataDirectory, autoJoin);
@@ -429,8 +433,8 @@ export class QuorateServer {
   }
 
   /**
-   * Returns the Raft core's most recent inputs and outputs, as the `lines` of a recording.
-   * `incarnation` is the data directory's unique id.
+   * Returns a trace of the Raft core's most recent inputs and outputs. `lines` holds the encoded
+   * trace, and `incarnation` is the data directory's unique id.
    */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
     return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.encodeAllPages() };
@@ -456,8 +460,8 @@ export class QuorateServer {
     const deadlineMs = this.#clock.nowMs() + leaderWaitMs;
     for (;;) {
       const outcome = await new Promise<ReadOutcome>((done) => this.#node.driver.readIndex(done));
-      // Check for a failure even if the read is ready: a later entry in the same event loop
-      // iteration may have failed and left the state half changed.
+      // Check for a failure even if the read is ready. Since it became ready, applying another
+      // entry may have thrown and left the state half changed.
       if (this.#failure !== null) throw this.#failure;
       if (outcome.kind === "ready") return;
       const code = outcome.code === "stopping" ? "stopping" : "noLeader";

@@ -12,7 +12,7 @@ const LOG_INTERVAL_MS = 1000;
 
 /**
  * Restores the store from the snapshot at startup. Loading a million keys takes longer than reading
- * the log, so it does not wait for the log, which another thread reads meanwhile.
+ * the Raft log, so loading starts at once, while another thread is still reading the log.
  */
 export class StartupSnapshotLoader {
   readonly #store: KvStateMachine;
@@ -53,8 +53,8 @@ export class StartupSnapshotLoader {
   }
 
   /**
-   * Call once the directory has been validated. Its snapshot, if any, becomes the store's state.
-   *
+   * Makes the snapshot, if there is one, the store's state. Call it after the data directory has
+   * been validated.
    * @throws StorageError if the store cannot use the snapshot. The message names `directory`.
    */
   async finish(

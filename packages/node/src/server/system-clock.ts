@@ -3,7 +3,10 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import { SuspendAwareClock } from "./suspend-aware-clock.ts";
 import type { ReadUptime } from "./suspend-aware-clock.ts";
 
-/** The monotonic clock and the process's event loop. */
+/**
+ * A clock based on Node's monotonic time and event loop. On Linux, it stops while the machine is
+ * suspended.
+ */
 const awakeClock: Clock = {
   nowMs: () => performance.now(),
 
@@ -14,8 +17,8 @@ const awakeClock: Clock = {
     return { cancel: () => clearTimeout(timeout) };
   },
 
-  // Runs in the event loop's check phase, after every socket that was ready in this iteration has
-  // been read. A microtask would run after each socket's callback.
+  // Runs `fn` in the event loop's check phase, after all sockets that were ready in this iteration
+  // have been read. A microtask would run too early, right after the current socket's callback.
   soon(fn: () => void): void {
     setImmediate(fn);
   },
@@ -25,9 +28,10 @@ const awakeClock: Clock = {
 const UPTIME_FILE = "/proc/uptime";
 
 /**
- * Returns a function that reads the uptime (CLOCK_BOOTTIME) in 2 to 3 µs. The file stays open, so
- * reading works even when the process has no free descriptors. If the file is unreadable, the
- * function returns null and suspensions go unnoticed.
+ * Returns a function that reads the uptime (CLOCK_BOOTTIME). Each read takes 2 to 3 µs. The file
+ * stays open, so reading works even when the process has no free descriptors. If the file is
+ * unreadable, the function returns null, and the clock cannot detect that the machine was
+ * suspended.
  */
 function openUptime(): ReadUptime {
   let descriptor: number;

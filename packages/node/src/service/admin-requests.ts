@@ -108,8 +108,8 @@ export function finishUpgrade(
   if (store.level === targetLevel) return done(reply);
   const refusal = checkMemberLevels(levelByMember, targetLevel) ?? node.disk.writeRefusal();
   if (refusal !== null) return done(refusal);
-  // An upgrade must wait until the cluster's unique id (`origin`) is committed. The leader commits
-  // that id by itself shortly, so tell the client to retry.
+  // An upgrade must wait until the cluster's unique id (`origin`) is committed. The leader will
+  // soon commit that id automatically, so tell the client to retry.
   if (origin === null) return done({ code: "notReady" });
   if (dryRun) return done(reply);
   proposer.propose({ kind: "upgrade", level: targetLevel }, null, (outcome) => {

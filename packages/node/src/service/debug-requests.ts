@@ -22,7 +22,7 @@ const ENTRIES_PER_REPLY_MAX = 100;
 const DECODED_MAX_BYTES = 4 * 1024 * 1024;
 const MEASUREMENT_DURATION_MAX_MS = 10_000;
 const CONCURRENT_MEASUREMENTS_MAX = 8;
-/** The interval of the timer whose lateness measures event loop delay. */
+/** Event loop delay is measured by setting a timer at this interval, and checking how late it fires. */
 const LOOP_DELAY_PROBE_MS = 10;
 
 const EXPIRE_TIMER_ERRORS = {
@@ -38,7 +38,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
   readonly #outcomes = new EntryOutcomes();
   readonly #node: ServiceDependencies;
   readonly #trace: NodeTrace | null;
-  /** Sync latencies: one window for each measurement in progress. */
+  /** The disk sync latencies that each Measure request in progress has collected. */
   readonly #syncLatencyWindows = new Set<LatencyWindow>();
 
   constructor(node: ServiceDependencies, trace: NodeTrace | null) {

@@ -13,8 +13,9 @@ interface Renewal {
 }
 
 /**
- * A keep-alive gets an early reply only after waiting this long. Looking ahead decodes entries a
- * second time, which is not worthwhile for a short backlog.
+ * A keep-alive gets an early reply (one sent before its entry is applied) only after waiting this
+ * long. An early reply requires decoding the unapplied entries an extra time, which is not
+ * worthwhile for a short backlog.
  */
 const EARLY_REPLY_AFTER_MS = 100;
 /** Approximate bytes of entries decoded in one step. */
@@ -41,7 +42,10 @@ export class EarlyRenewals {
     this.#node = node;
   }
 
-  /** Call right after a keep-alive was appended. Call the returned function once it has an outcome. */
+  /**
+   * Tracks the keep-alive that was just appended to the log. Returns a function that stops the
+   * tracking, to be called once the keep-alive has an outcome.
+   */
   add(onCertain: OnCertainRenewals): () => void {
     const { driver, clock } = this.#node;
     const { lastLogIndex: index, currentTerm: term } = driver.view();

@@ -19,6 +19,7 @@ type Done = (result: ClientReply | Refusal) => void;
 interface KeepAlive {
   readonly request: LeaseKeepAliveRequest;
   readonly done: Done;
+  /** The authenticated sender of the request, if any. */
   readonly principal: Principal | null;
 }
 
@@ -28,14 +29,17 @@ const BATCH_MAX_LEASES = 4096;
 /** Minimum interval between batches, so that thousands of keep-alives a second need few entries. */
 const BATCH_INTERVAL_MS = 50;
 
-/** Maximum total size of the keys in one page of a lease's keys. */
+/**
+ * The keys attached to a lease are listed in pages. This is the maximum total size of the keys in
+ * one page.
+ */
 const KEY_PAGE_MAX_BYTES: number = 4 * 1024 * 1024;
 
 /** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
   /**
-   * A slow entry can delay the applying of the keep-alives behind it. This answers such keep-alives
-   * as soon as they are committed.
+   * Answers keep-alives that are committed but cannot be applied yet, because an earlier log entry
+   * is slow to apply.
    */
   readonly earlyRenewals: EarlyRenewals;
   readonly #node: ServiceDependencies;
@@ -49,7 +53,10 @@ export class LeaseRequests {
     this.earlyRenewals = new EarlyRenewals(node);
   }
 
-  /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
+  /**
+   * Resets a lease to its full TTL. Concurrent keep-alives from the same user (`principal`) share a
+   * log entry.
+   */
   keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
     const refusal = this.#checkCanServe() ?? this.#node.disk.writeRefusal();
     if (refusal !== null) {

@@ -37,8 +37,8 @@ interface Dependencies extends ServiceDependencies {
 /** A stream that must end if the caller who opened it loses the permission for it. */
 interface Revocable {
   /**
-   * Authorizes the stream again. Call it from a listener of {@link AccessControl}. If it returns a
-   * refusal, the stream must be ended at once.
+   * Checks the caller's permission again. Call it whenever {@link AccessControl} reports a change.
+   * If it returns a refusal, the stream must be ended at once.
    */
   recheck(): Refusal | null;
 }
@@ -100,14 +100,15 @@ export class NodeService {
     } else this.#route(request, context, reply);
   }
 
-  /** The memory that the records of the reply to `request` would take, if it were built now. */
+  /** Estimates the memory needed for the records that `request` would return if it ran now. */
   estimateReplyBytes(request: ClientRequest): number {
     return this.#replyMemory.estimate(request);
   }
 
   /**
-   * Whether memory must be reserved for the reply before the request runs. That is needed if the
-   * reply may be large, and the node cannot put off producing it until the client is ready to read.
+   * Whether memory must be reserved for the reply before the request runs. Normally the node builds
+   * a large reply only when the client is ready to read it. A reservation is needed when the node
+   * cannot wait like that, as when the reply will arrive from the leader.
    */
   #needsReservation({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
     const { router } = this.#node;

@@ -58,8 +58,8 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   /**
-   * The error for reads while the member is stuck, or null. Its code is `noLeader`, which makes
-   * every released client try another node.
+   * The error for reads while the member is stuck, or null. The code is `noLeader`, because all
+   * client versions react to that code by trying another node.
    */
   readRefusal(): FailedRead | null {
     if (!this.isStuck) return null;
@@ -100,8 +100,9 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   /**
-   * Called after part of a large entry was applied. The time spent on that part is not added to
-   * `#waitedMs`, because every member has to spend it. `#waitedMs` is not reset either.
+   * Called after part of a large entry was applied. Leaves the time spent on that part out of
+   * `#waitedMs`: a large entry is slow on every member, so that time is no sign of being stuck. The
+   * time waited earlier still counts.
    */
   onAppliedPart(): void {
     if (this.#lastStepMs !== null) this.#lastStepMs = this.#node.clock.nowMs();

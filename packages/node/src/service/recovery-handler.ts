@@ -16,7 +16,7 @@ import type { Seal, SealStore } from "../storage/directory/seal.ts";
 import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 
 /**
- * The most term runs that a member reports for the end of its log. A term run is a stretch of
+ * A member reports the terms at the end of its log as at most this many runs. A run is a stretch of
  * entries with the same term. A recovery needs only the terms of uncommitted entries, and those
  * entries rarely span more than two terms.
  */
@@ -85,9 +85,9 @@ export class RecoveryHandler {
       lastLogTerm,
       name: this.#sealOptions?.name ?? nodeId,
       address,
-      // The origin is the cluster's unique id, and is stored in the log. Report it even if this
-      // node has not seen it commit. The members that are now lost may have committed it and told
-      // their clients.
+      // The origin is the cluster's unique id, and is stored in a log entry. Report the origin even
+      // if this node does not know that the entry is committed. The lost members may have committed
+      // the entry, and given the id to their clients.
       origin: configuration.origin?.id ?? null,
       replaces: configuration.origin?.replaces ?? [],
       commitIndex,
@@ -101,7 +101,10 @@ export class RecoveryHandler {
     };
   }
 
-  /** One synchronous step, so that the log cannot change between the check and the seal. */
+  /**
+   * Checks the plan and seals this member. This is synchronous, so that the log cannot change
+   * between the check and the seal.
+   */
   #trySeal(plan: RecoveryPlan | null, caller: Caller): Refusal | null {
     const sealOptions = this.#sealOptions;
     const { driver, security } = this.#node;

@@ -14,8 +14,9 @@ import { isEssential, traitsOf } from "./request-traits.ts";
  */
 const UNRESERVED_REPLY_MAX_BYTES = 2048;
 /**
- * A command for a user-defined state machine may get a reply that exceeds the memory reserved for
- * it. The leader then pauses applying entries, for 1 ms per this many excess bytes. It does so only
+ * How much the leader slows down when replies are larger than expected. The reply to an application
+ * command (one for a user-defined state machine) may exceed the memory reserved for it. The leader
+ * then stops applying entries for `excessBytes / EXCESS_BYTES_PER_PAUSE_MS` ms. It does so only
  * while unread replies fill at least a quarter of the memory budget.
  */
 const EXCESS_BYTES_PER_PAUSE_MS = 32 * 1024;
@@ -32,6 +33,7 @@ type ResultCallback = (result: ClientReply | Refusal) => void;
 interface Allocation {
   readonly caller: Caller;
   readonly memory: CallerMemory | undefined;
+  /** Whether the request has priority when memory is short, as a lease renewal does. */
   readonly isEssential: boolean;
   readonly isReadOnly: boolean;
   /**
@@ -55,7 +57,7 @@ export class ReplyMemory {
     this.#node = node;
   }
 
-  /** The memory that the records of the reply to `request` would take, if it were built now. */
+  /** Estimates the bytes of the key-value records that `request` would return if it ran now. */
   estimate(request: ClientRequest): number {
     return traitsOf(request.type).replyBytes(request, this.#node.store);
   }
@@ -104,10 +106,10 @@ export class ReplyMemory {
     return (result) => {
       const refusal = "type" in result ? this.#chargeExcess(allocation, result) : null;
       const { temporaryAccount } = allocation;
-      // From here on, the API server charges for the reply. If that server supplied `memory`, it
-      // charges at once. Otherwise it charges in a promise callback, so keep the temporary account
-      // open until then. If the account closed now, all the replies of this event loop iteration
-      // would pile up uncounted.
+      // From here on, the API server that received the request charges the reply to the memory
+      // budget. If that server supplied `allocation.memory`, it does so at once. Otherwise it does
+      // so later, in a promise callback, so keep the temporary account open until then. If the
+      // account closed now, all the replies of this event loop iteration would pile up uncounted.
       if (temporaryAccount === null) allocation.reservation?.release();
       else void Promise.resolve().then(() => releaseAndClose(temporaryAccount));
       done(refusal ?? result);
@@ -115,8 +117,8 @@ export class ReplyMemory {
   }
 
   /**
-   * Charges the bytes by which a reply exceeds its reservation. Earlier writes in the log may have
-   * made the reply larger than its estimate.
+   * Charges the bytes by which a reply exceeds its reservation. That can happen because other
+   * writes may be applied after the estimate is made, and before this request runs.
    */
   #chargeExcess(allocation: Allocation, reply: ClientReply): Refusal | null {
     const excessBytes = bytesOf(reply) - allocation.reservedBytes;

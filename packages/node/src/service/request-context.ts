@@ -33,20 +33,24 @@ export interface RequestContext {
   readonly caller: Caller;
   /** Whether the caller's writes may share a log entry, and so a log index, with other writes. */
   readonly sharesEntries: boolean;
-  /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
+  /**
+   * Whether a follower forwards the caller's requests to the leader, instead of replying
+   * `notLeader`.
+   */
   readonly allowsForwarding: boolean;
   /**
    * The caller's account in the node's memory budget. While a write is in progress, the service
-   * reserves memory there for its reply. As soon as the front end gets the reply, it must charge
-   * the reply's memory to the account.
-   * If absent, the service opens a temporary account for the caller's user, and closes it in a
-   * microtask after the reply.
+   * reserves memory in this account for the reply. Once the front end gets the reply, it must
+   * charge the reply's memory to the account itself.
+   * If this field is absent, the service opens a temporary account for the caller's user, and
+   * closes that account in a microtask after the reply.
    */
   readonly memory?: CallerMemory;
   /**
-   * Receives the leader's list of epochs when a request is forwarded. An epoch is one leader's time
-   * in office, and clients compare epochs to detect a restored cluster. The leader's list is needed
-   * because its reply may come from an epoch that this node does not know yet.
+   * Called with the leader's list of epochs when a request is forwarded to the leader. An epoch is
+   * a random id for one leader's term, and clients compare epochs to detect that the cluster was
+   * restored. This node's own list is not enough, because the leader's reply may belong to an epoch
+   * that this node does not know yet.
    */
   onHistoryUpdate(update: HistoryUpdate): void;
   /**
@@ -60,8 +64,8 @@ export interface RequestContext {
    */
   onCancel?(requestId: RequestId, listener: () => void): void;
   /**
-   * Holds back the caller's later requests until the returned function is called, to keep their
-   * order.
+   * Delays the caller's later requests until the returned function is called, so that they cannot
+   * overtake the current request.
    */
   holdLaterRequests(): () => void;
 }

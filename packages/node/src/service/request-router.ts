@@ -69,8 +69,8 @@ export class RequestRouter {
   /** Delays writes that are expensive to apply, so that they do not hold up other users' writes. */
   readonly #workWindow: WorkWindow;
   /**
-   * The handler for each request type. `Found` and `Upload` create a new cluster, so a node that
-   * already is a member refuses them.
+   * The handler for each request type. `Found` (as in "to found a cluster") and `Upload` create a
+   * new cluster, so a node that is already a member refuses them.
    */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
     Get: (request, done, context) => this.#read(request, done, context),
@@ -84,9 +84,9 @@ export class RequestRouter {
     Upload: (_request, done) => done(this.#alreadyInitializedRefusal()),
     Join: (request, reply) => void this.#node.joins.join(request).then(reply),
     Recover: (request, done, { caller }) => done(this.#node.recovery.handle(request, caller)),
-    // A node serves ReadCopy only while it is sealed, which means that `quorate recover` has
-    // stopped it. This node is a running member, perhaps because a concurrent recovery has just
-    // finished. The code `stopping` makes the caller check the node's state again.
+    // A node serves `ReadCopy` only while it is "sealed": taken out of service by `quorate
+    // recover`. This node is a running member instead, perhaps because a concurrent recovery has
+    // just finished. Replying `stopping` makes the caller check the node's state again.
     ReadCopy: (_request, done) =>
       done({ code: "stopping", message: `${this.#node.identity.nodeId} is not sealed` }),
     SetFaults: (request, done) => setFaults(this.#node, request, done),
@@ -144,8 +144,8 @@ export class RequestRouter {
       }
       node.forwarder.forward(member, { type: "Status", requestId }, context, (reply) => {
         const { members } = node.roster;
-        // A node that waits to be added knows no members, and so cannot tell whether `member` is
-        // one.
+        // The member list is empty while this node is waiting to be added to a cluster. It then
+        // cannot tell whether `member` belongs to the cluster.
         if ("type" in reply || members.length === 0 || members.includes(member)) done(reply);
         else done({ code: "invalid", message: `${member} is not a member of this cluster` });
       });

@@ -25,8 +25,8 @@ const LEASE_DISK_BYTES = 32;
 /** The memory of one lease id in a reply, where it is a string in an array. */
 const LEASE_ID_BYTES = 64;
 /**
- * The size assumed for a reply when estimating it would cost as much as building it. The real size
- * is charged to the memory budget later.
+ * The size assumed for a reply whose size is as costly to estimate as the reply is to build. The
+ * real size is charged to the memory budget later.
  */
 const ASSUMED_REPLY_BYTES = 256 * 1024;
 
@@ -34,14 +34,15 @@ type Condition<Request> = boolean | ((request: Request) => boolean);
 type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
 
 /**
- * The properties of one request type. `Copy`, the result type of `withCopiedKeys`, is a separate
- * type parameter so that the shared defaults below are assignable to every request type.
+ * The properties of one request type. `Copy` is the result type of `withCopiedKeys`, normally the
+ * same as `Request`. `SharedTraits` sets it to `never`, which makes those traits assignable to the
+ * traits of every request type.
  */
 interface Traits<Request, Copy = Request> {
   /**
-   * Describes the keys or leases that the request accesses, for the store to authorize. It is used
-   * only for request types whose permission is `keys`. If it is null for such a type, only root may
-   * send the request.
+   * Describes the keys or leases that the request accesses, so that the store can check the
+   * caller's permissions. Used only for request types that are authorized per key (permission
+   * `keys`). If such a type has null here, only root may send the request.
    */
   readonly actionToAuthorize: ((request: Request) => Action) | null;
   /** Whether the request contains a password, and so must never be sent without TLS. */
@@ -49,7 +50,8 @@ interface Traits<Request, Copy = Request> {
   /**
    * When the request is audited.
    * - `ifAdministrative`: only if it is an administrative request.
-   * - `folded`: always, but with a rate limit, because programs repeat it routinely.
+   * - `folded`: always, but repeats are folded into one audit event, because programs send the
+   * request routinely.
    */
   readonly audit: "ifAdministrative" | "folded";
   /** The text that the request's audit event shows in addition to the request type. */
@@ -61,23 +63,27 @@ interface Traits<Request, Copy = Request> {
    */
   readonly isEssential: Condition<Request>;
   /**
-   * The memory that the request holds until its reply. `bodyBytes` is the size of its frame, which
-   * counts if the request retains the frame.
+   * The memory that the request holds until it is answered. `bodyBytes` is the size of the network
+   * frame in which it arrived. That size is included if the request keeps references into the
+   * frame.
    */
   readonly pendingBytes: (request: Request, bodyBytes: number) => number;
-  /** Copies the keys of a read, which may wait, so that it does not retain a whole read buffer. */
+  /**
+   * Returns the request with copies of its keys. A decoded key is a view into the socket's receive
+   * buffer, so a waiting read would otherwise keep that whole buffer in memory.
+   */
   readonly withCopiedKeys: ((request: Request) => Copy) | null;
   /** Estimates the memory of the records in the reply, from the store's current contents. */
   readonly replyBytes: (request: Request, store: Store) => number;
   /**
-   * When to reserve memory for the reply before the request is served. That is needed if the reply
-   * may be large, and building it cannot be postponed until the client is ready to read it.
+   * In which cases memory for the reply is reserved in advance. A reservation is needed if the
+   * reply may be large, and may have to be built before the client is ready to read it.
    */
   readonly reservesReplyMemory: "never" | "ifForwarded" | "always";
 
   /**
-   * Whether the request changes nothing. If its reply cannot be sent, the client is then told that
-   * nothing was applied.
+   * Whether the request changes nothing. If the reply to a read-only request cannot be sent, the
+   * error can safely tell the client that nothing was applied.
    */
   readonly isReadOnly: boolean;
   /** Whether serving the request may visit many keys, even if the reply is small. */

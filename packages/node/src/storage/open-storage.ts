@@ -62,9 +62,10 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
       return await openOnce(directory, options);
     } catch (error) {
       if (!(error instanceof StorageError && error.code === "locked")) throw error;
-      // The database is locked. A process that has the directory open also listens on the
-      // directory's lock socket. If nobody listens there, two concurrent opens may have blocked
-      // each other with SQLite read locks, so that both failed. Retry in that case.
+      // The database is locked. If another process really has the directory open, it also listens
+      // on a socket that `readLock` probes. If nobody listens, two processes may have tried to open
+      // the database at the same moment, and both failed on each other's SQLite read locks. Retry
+      // in that case.
       const shouldGiveUp = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
       if (shouldGiveUp) throw await explainLockedDirectory(directory);
       await sleep(randomInt(LOCK_RETRY_MAX_MS));
@@ -109,8 +110,8 @@ async function openOnce(directory: string, options: OpenStorageOptions): Promise
 }
 
 function startThread(memory: SharedArrayBuffer, options: StorageThreadOptions): Worker {
-  // Start from a data URL: a worker inherits its process's options, and with --input-type Node.js
-  // refuses to run a file.
+  // Start the worker from a data URL instead of a file. A worker inherits the command-line options
+  // of its process. If those include --input-type, Node.js refuses to run a file.
   const program = `import ${JSON.stringify(import.meta.resolve("#storage-thread"))}`;
   const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
   return new Worker(entryPoint, { name: "storage", workerData: { options, memory } });

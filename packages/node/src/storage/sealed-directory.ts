@@ -71,8 +71,8 @@ export function sealStoreOf(
       try {
         writeSealFile(directory, "sealing", seal);
       } catch (error) {
-        // Sealing failed and the member keeps running. Remove the file, so that a later start does
-        // not find a seal for a log that has grown since.
+        // Sealing failed, so the member keeps running and its log keeps growing. Remove the file,
+        // or the next start would act on an outdated seal.
         fs.rmSync(sealFilePath(directory, "sealing"), { force: true });
         throw error;
       }
@@ -131,6 +131,7 @@ export class SealedDirectory implements SealedData {
     return this.#seal;
   }
 
+  /** Replaces the stored seal with `seal`. */
   reseal(seal: Seal): void {
     this.#guard.check();
     writeSealFile(this.#directory, "sealed", seal);
@@ -179,6 +180,7 @@ export class SealedDirectory implements SealedData {
     );
   }
 
+  /** The size of the backup file that `writeCopy` makes, or null until that file is complete. */
   copyBytes(): number | null {
     return (
       fs.statSync(join(this.#oldDataFolder, BACKUP_COPY_FILE), { throwIfNoEntry: false })?.size ??

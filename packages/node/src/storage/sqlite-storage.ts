@@ -54,8 +54,8 @@ export class SqliteStorage implements Storage {
   /** The snapshot files that a batch's `snapshot` refers to. Closed together with the storage. */
   readonly snapshots: FileSnapshotStore;
   /**
-   * Detects that the directory's path now leads elsewhere. Check it before writing any other file
-   * in the directory.
+   * Detects that the data directory was moved, replaced, or hidden by a mount. Check it before
+   * writing any other file in the directory.
    */
   readonly guard: DirectoryGuard;
   readonly volume: Volume;
@@ -227,8 +227,9 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * Calls `onLost` once if an open file is deleted, replaced or hidden, and cannot be repaired. No
-   * write completes after that. Unlike after a failure, the process may keep running.
+   * Calls `onLost` once if an open file is deleted, replaced or hidden by a mount, and cannot be
+   * repaired. No write completes after that. Unlike an error passed to `onFailure`, such a loss
+   * does not require the process to exit.
    */
   whenLost(onLost: (loss: string) => void): void {
     this.#onFileLoss = onLost;
@@ -236,9 +237,10 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * Reports a loss of only the snapshot file, which a new snapshot can repair. `onChange` gets a
-   * description of the loss, and later null, once a snapshot at the same or a later index is
-   * durable. In between, writes still complete, because the repair needs them. But they would not
+   * Calls `onChange` if the snapshot file is lost while the other files are intact. The argument
+   * describes the loss. A new, durable snapshot at the same or a later index repairs the loss, and
+   * `onChange` is then called with null.
+   * Until the repair, writes still complete, because the repair needs them. But they would not
    * survive a restart, so the caller must not acknowledge them.
    */
   whenSnapshotLost(onChange: (loss: string | null) => void): void {

@@ -29,7 +29,7 @@ const BTRFS_TYPE = 0x9123683e;
 export interface VolumeSpace {
   readonly totalBytes: number;
   readonly freeBytes: number;
-  /** Taken by snapshots other than the current one: unfinished, or about to be freed. */
+  /** The space used by snapshot files that are unfinished, or are about to be freed. */
   readonly transientBytes: number;
   /** Free space for the log. Present only if the log is on another file system. */
   readonly logFreeBytes?: number;
@@ -37,7 +37,7 @@ export interface VolumeSpace {
 
 /** The file systems that a data directory is on: `snapshots/` may be a link or a mount. */
 export interface Volume {
-  /** Yields null if no file system reports its size. */
+  /** Calls `done` with the space, or with null if no file system reports its size. */
   measure(done: (space: VolumeSpace | null) => void): void;
   /**
    * Begins to free disk space: the log's unused pages, replaced or lost snapshot files, and a

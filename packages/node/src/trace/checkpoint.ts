@@ -32,8 +32,9 @@ export class Checkpoint {
   readonly #configurations: (readonly [LogIndex, string])[] = [];
 
   /**
-   * Copies the records of committed entries from the `previous` checkpoint, because those entries
-   * never change. Reading them from the log again would be slow: it may have millions of entries.
+   * Captures the state of `core`. Entries that were already committed at the `previous` checkpoint
+   * never change, so their details are copied from that checkpoint. Reading them from the log again
+   * would be slow: it may have millions of entries.
    */
   constructor(core: RaftCore, previous: Checkpoint | null) {
     const { firstLogIndex: firstIndex, lastLogIndex, commitIndex } = core.view();

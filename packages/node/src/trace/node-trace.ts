@@ -45,7 +45,10 @@ export interface NodeTraceOptions {
   readonly wallMs: () => number;
   /** Cells per segment. Default: 1 MB worth. */
   readonly segmentCells?: number;
-  /** Default: {@link SENDABLE_CHECKPOINT_ENTRIES_MAX}. */
+  /**
+   * The most log entries that a checkpoint may have if it is sent to a client. Default:
+   * {@link SENDABLE_CHECKPOINT_ENTRIES_MAX}.
+   */
   readonly sentEntriesMax?: number;
 }
 
@@ -124,6 +127,7 @@ export class NodeTrace implements TraceSink {
     writeMessage(this.cells, message);
   }
 
+  /** Marks the current position as that of the last election. */
   electionSeen(): void {
     this.#electionPosition = this.#endPosition;
     this.#pinnedElectionSegments = [];
@@ -210,8 +214,8 @@ export class NodeTrace implements TraceSink {
   }
 
   /**
-   * The segment that contains `position`, if it is still in memory. The end of a closed segment
-   * counts as the start of the next, which may have been evicted.
+   * The segment that contains `position`, if it is still in memory. A position on the boundary of
+   * two segments belongs to the later one, even if that segment has been evicted.
    */
   #segmentAt(position: number): Segment | undefined {
     return [...this.#pinnedElectionSegments, ...this.#segments].findLast(

@@ -124,6 +124,7 @@ export class TracedCore extends RaftCore {
     return this.#recordResult(super.expireTimer());
   }
 
+  /** Steps down and never campaigns again, because this server's data is out of date. */
   override withdraw(): void {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("withdraw", END);

@@ -1,8 +1,8 @@
 import type { Founder, Hello, HelloRefused, Incarnation, NodeId } from "@quorate/wire";
 
 /**
- * The maximum number of nodes tracked. Their list is sent in the `acquaintances` field of the Hello
- * handshake message. This many nodes fit in a Hello, even if every id has the maximum length.
+ * The maximum number of nodes tracked. They are listed in the `acquaintances` field of the Hello
+ * handshake message. The limit ensures that the list fits, even if every id has the maximum length.
  */
 const KNOWN_PEERS_MAX = 24;
 
@@ -38,10 +38,9 @@ export class BootstrapPeers {
   }
 
   /**
-   * Rejects a sender that belongs to another new cluster; otherwise returns null.
-   *
-   * @param isAtMemberAddress The sender has dialed this node, and advertises the address configured
-   * for its id, so neither node's address is misconfigured.
+   * Returns a refusal if the sender belongs to another new cluster, and otherwise null.
+   * @param isAtMemberAddress True if the sender dialed this node, and advertises the address that
+   * is configured for the sender's id. In that case, both nodes' addresses are known to be correct.
    */
   check(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
     const { from, acquaintances = [] } = hello;

@@ -2,11 +2,11 @@ import type { HelloRefused } from "@quorate/wire";
 import type { Random } from "../ports/random.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
 
-/** The result of a round in which every address failed. */
+/** The result of a round of dials, one to each of a peer's addresses, in which every dial failed. */
 export interface RoundEnd {
   /** Delay before the next round. */
   readonly pauseMs: number;
-  /** The handshake rejection in this round, if there was one. */
+  /** The handshake refusal received in this round, if any. */
   readonly refusal: HelloRefused | null;
 }
 
@@ -25,7 +25,10 @@ export class DialRounds {
     this.#random = random;
   }
 
-  /** Records a failed dial: rejected with `refusal`, or without a reply (null). */
+  /**
+   * Records a failed dial. `refusal` is the reply that refused the handshake, or null if there was
+   * no reply.
+   */
   recordFailure(refusal: HelloRefused | null): void {
     this.#hasTransientFailure ||= refusal === null || refusal.code === "tooManyConnections";
     // `wrongNode` usually means that some other node answered at this address. Do not let it

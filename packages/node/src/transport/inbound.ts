@@ -2,7 +2,7 @@ import type { Hello, NodeId } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 
-/** Listed in the Hello of a connection that carries snapshots. */
+/** A peer lists this capability in its Hello (handshake message) if the connection is for snapshots. */
 export const BULK_CAPABILITY = "bulk";
 
 /** The connections that peers dialed: per peer, one for messages and one for snapshots. */
@@ -65,8 +65,8 @@ export class InboundConnections {
   }
 
   /**
-   * Records that `id` was dialed successfully. {@link noteDialRoundFailed} then never reports a
-   * wrong address for its current connections.
+   * Records that `id` was dialed successfully, so our address for it is right. The inbound
+   * connections that are open now can no longer make {@link noteDialRoundFailed} return true.
    */
   noteDialSucceeded(id: NodeId): void {
     for (const connection of this.connectionsFrom(id)) {

@@ -7,10 +7,7 @@ import { describeLostOrCopiedData } from "./copy-refusal.ts";
 import type { OwnLineage } from "./succession.ts";
 import { checkNotSuperseded } from "./succession.ts";
 
-/**
- * Identifies one run of a peer: the data directory that it uses, and which start of its process
- * this is.
- */
+/** Identifies one boot of a peer, which is one start of its process on a particular data directory. */
 export interface PeerBoot {
   /** The unique id of the peer's data directory. */
   readonly incarnation: string;
@@ -30,9 +27,9 @@ export interface AdmissionContext {
   members(): KnownMembers;
   addressOf(id: NodeId): string | null;
   /**
-   * The identity with which peer `id` was last admitted, or null if it never was.
-   * A node never admits itself, so the record under its own id is reused for another purpose.
-   * There, `incarnation` holds the origin of the cluster that this node joined. An origin is the
+   * The boot of peer `id` that was last admitted, or null if there is none.
+   * The record under this node's own id is a special case, because a node never admits itself. Its
+   * `incarnation` field stores the origin of the cluster that this node joined. An origin is the
    * unique id that a cluster gets when it is created, restored or recovered.
    */
   storedBootOf(id: NodeId): PeerBoot | null;
@@ -40,7 +37,10 @@ export interface AdmissionContext {
   bootstrapPeers(): BootstrapPeers | null;
   /** Resolves once the record is durable. The peer must not get a reply before that. */
   rememberPeer(id: NodeId, boot: PeerBoot): Promise<void>;
-  /** Checks a peer that has a known data directory, but not the recorded boot number and boot id. */
+  /**
+   * Checks a peer that appears to have restarted: its data directory is the recorded one, but its
+   * boot number or boot id differs.
+   */
   checkRestart(hello: Hello): Promise<HelloRefused | null>;
 }
 
@@ -276,15 +276,12 @@ export class Admission {
     );
   }
 
-  /**
-   * The identity of the process of `id` that was last admitted, even if that record is not durable
-   * yet.
-   */
+  /** The last admitted boot of peer `id`, even if that record is not durable yet. */
   lastBootOf(id: NodeId): PeerBoot | null {
     return this.#unsavedBoots.get(id)?.boot ?? this.#context.storedBootOf(id);
   }
 
-  /** Records the identity of an admitted process, and resolves once that is durable. */
+  /** Records an admitted boot, and resolves once the record is durable. */
   saveBoot(id: NodeId, boot: PeerBoot): Promise<null> {
     const durable = this.#context.rememberPeer(id, boot).then(() => {
       if (this.#unsavedBoots.get(id)?.boot === boot) this.#unsavedBoots.delete(id);

@@ -60,14 +60,15 @@ export interface PeerLinkOptions {
 }
 
 /**
- * The number of redials without backoff after a lost connection: a dying process may still accept a
- * connection before its port closes.
+ * How many times to redial without backoff after a lost connection. One redial may not reveal that
+ * the peer has died, because an exiting process can still accept a connection before its port
+ * closes.
  */
 const QUICK_REDIALS_MAX = 3;
 
 /**
- * The most messages that are held until the connection is up. This equals the number that a
- * snapshot transfer has in flight.
+ * The maximum number of messages that are held until the connection is up. A snapshot transfer has
+ * this many messages in flight.
  */
 const HELD_MESSAGES_MAX = 2;
 
@@ -77,13 +78,14 @@ const REPORTED_ERRORS_MAX = 16;
 /**
  * The connection that carries this node's messages to one peer. It reconnects indefinitely: at once
  * after a loss, then with exponential backoff and jitter, so that nodes do not retry in lockstep.
- * Every known address is tried before each backoff. A working connection is kept until the peer has
- * completed a handshake at a preferred address.
+ * Every known address is tried before each backoff.
+ * One address is preferred, normally the configured one. While connected at another address, the
+ * link keeps dialing the preferred address, and switches only once a handshake succeeds there.
  */
 export class PeerLink {
   readonly #options: PeerLinkOptions;
   #connection: Connection | null = null;
-  /** The dial in progress. While connected, this is a probe of the configured address. */
+  /** The dial in progress. If the link is already connected, this dial tries the preferred address. */
   #dialAttempt: Dialing | null = null;
   #redialTimer: Timer | null = null;
   readonly #dialRounds: DialRounds;
@@ -112,7 +114,7 @@ export class PeerLink {
     return this.#connection !== null;
   }
 
-  /** Whether it has connected, or has failed at every address, at least once. */
+  /** Whether the link has at least once either connected or failed at every address. */
   get hasFinishedFirstDial(): boolean {
     return this.#hasFinishedFirstDial;
   }
@@ -191,7 +193,7 @@ export class PeerLink {
     return this.#refusal;
   }
 
-  /** Like {@link send}, but without a connection the newest messages are held until it is up. */
+  /** Like {@link send}, but if there is no connection, holds the newest messages until there is one. */
   sendWhenConnected(message: RaftMessage): void {
     if (this.#connection === null) {
       this.#heldMessages = [...this.#heldMessages, message].slice(-HELD_MESSAGES_MAX);
@@ -261,7 +263,8 @@ export class PeerLink {
       // For a slow peer, `send` drops messages instead of closing the connection.
       queueMaxBytes: Infinity,
       handlers: {
-        // A peer replies on the connection that it dialed, so nothing is expected on this one.
+        // The peer sends its replies over its own outbound connection, so no messages are expected
+        // here.
         onMessage: () => undefined,
         onBatchEnd: () => undefined,
         onClose: () => {
@@ -282,9 +285,9 @@ export class PeerLink {
         if (!(error instanceof ConnectionError)) throw error;
         if (error.refusal !== null && isRefusedAsCopy(error.refusal)) {
           // The peer has banned this node for running on a copied data directory. The ban does not
-          // apply if the two nodes' histories have diverged. The peer judges that by the `epochs`
-          // in our Hello, which are random ids that successive leaders committed. So if our epochs
-          // changed during the dial, redial with the new ones.
+          // apply if the two nodes' histories have diverged. To compare histories, the peer uses
+          // `epochs` in our Hello: a list of random ids, which successive leaders have committed.
+          // If that list has changed during the dial, redial with the new list.
           if (sentHello.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
             if (this.#dialAttempt === attempt) this.dialNow();
             return;

@@ -1,7 +1,7 @@
 import type { AppendEntries, LogIndex, RaftMessage, Term } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 
-/** An AppendEntries in the connection's backlog. */
+/** An AppendEntries in the connection's backlog, which is its queue of unsent bulk data. */
 interface QueuedAppend {
   readonly term: Term;
   readonly prevLogIndex: LogIndex;
@@ -26,7 +26,7 @@ export class PeerOutbox {
       this.#forgetSentAppends(0);
     }
     if (message.type === "AppendEntries") this.#sendAppend(connection, message);
-    // `send` copies the chunk, because the snapshot's buffer is reused.
+    // Use `connection.send`, which copies the chunk, because the snapshot's buffer is reused.
     else if (message.type === "InstallSnapshot") connection.send(message);
     else connection.sendUrgent(message);
   }
@@ -36,8 +36,8 @@ export class PeerOutbox {
     if (entries.length === 0) {
       const next = this.#queuedAppends[0];
       connection.sendUrgent(next === undefined ? message : heartbeatBefore(next, message));
-      // The rewritten heartbeat lets the follower commit only up to `next.prevLogIndex`. If the
-      // leader has committed further, also queue the original heartbeat behind the entries.
+      // A heartbeat from `heartbeatBefore` lets the follower commit only up to `next.prevLogIndex`.
+      // If the leader has committed further, also queue the original heartbeat behind the entries.
       if (next === undefined || message.leaderCommit <= next.prevLogIndex) return;
     }
     // `sendShared` does not copy the entries' bytes, so all followers share them. That is safe,
@@ -49,7 +49,7 @@ export class PeerOutbox {
     this.#queuedBytes += frameBytes;
   }
 
-  /** Queued entries are obsolete in a later term, or once the leader rewinds to retransmit them. */
+  /** Queued entries are superseded in a later term, or once the leader rewinds to retransmit them. */
   #isQueueSupersededBy(message: RaftMessage): boolean {
     const last = this.#queuedAppends.at(-1);
     if (last === undefined) return false;

@@ -38,7 +38,10 @@ export class Peer {
   readonly links: PeerLink[];
   readonly #options: PeerOptions;
   readonly #addressCandidates: AddressCandidates;
-  /** The identity of the peer process that was last admitted; null if the peer has never connected. */
+  /**
+   * The identity that the peer's process sent on the last inbound connection that this node
+   * accepted. Null if the peer has never connected.
+   */
   #lastAdmittedIdentity: PeerBoot | null = null;
   #snapshotLink: PeerLink | null = null;
   #isClosed = false;
@@ -61,7 +64,7 @@ export class Peer {
     for (const link of this.links) link.dialNow();
   }
 
-  /** Called when an inbound connection from the peer was admitted with `hello`. */
+  /** Called when this node has checked the peer's `hello` and accepted its inbound connection. */
   onAdmitted(hello: Hello): void {
     const { advertiseAddress, incarnation, bootNumber, bootId } = hello;
     this.#lastAdmittedIdentity = {

@@ -51,11 +51,10 @@ export interface OwnLog {
 /**
  * Rejects a peer whose log may have a different lineage; otherwise returns null. Two separately
  * bootstrapped logs can have different entries with the same index and term, so Raft's consistency
- * check (§5.3) would merge them. Both ends of a connection run this check, and either can reject: a
- * node that has an origin requires the peer to show the same one, or to have no data that could
- * come from another lineage.
- *
- * `wasAdmitted`: this node has admitted the sender's data directory before.
+ * check (§5.3) would mistake one log for the other. Both ends of a connection run this check, and
+ * either can reject. If this node has an origin, the peer must report the same origin, or have no
+ * data that could come from another lineage.
+ * @param wasAdmitted whether this node has accepted the peer before, with the same data directory.
  */
 export function checkLineage(
   localLog: OwnLog,
@@ -160,7 +159,10 @@ function isSoleMember({ nodeId, configuration, isCommitted, hasIntactLog }: OwnL
   return hasIntactLog && isCommitted && firstMember === nodeId && otherMembers.length === 0;
 }
 
-/** Whether a peer without an origin is a member that has not yet received the origin's entry. */
+/**
+ * Whether a peer that reports no origin is nevertheless a member, and just has not received the log
+ * entry that records the origin yet.
+ */
 function isMemberAwaitingOrigin(
   origin: Origin,
   { from, incarnation }: Hello,

@@ -1,25 +1,26 @@
 import type { Hello, HelloRefused, NodeId, OriginId } from "@quorate/wire";
 
 /**
- * Evidence that a restored or recovered cluster has superseded a node's cluster. Every restore or
- * recovery starts a new generation of the cluster, called a lineage. An origin is the unique id of
- * a lineage.
+ * Evidence that a node's cluster has been replaced (superseded) by a restored or recovered one.
+ * Every restore or recovery starts a new generation of the cluster, called a lineage. Each lineage
+ * has a unique id, called its origin.
  */
 export interface Replacement {
   /** The origin of the node's own, superseded lineage. */
   readonly origin: OriginId;
   /**
-   * The peer whose handshake revealed the new cluster. If the peer dialed this node, this is its id
-   * in the new cluster. If this node dialed, this is the id of the old member that it expected at
-   * that address.
+   * The id of the peer whose handshake revealed the new cluster. On an inbound connection, that is
+   * the peer's id in the new cluster. On an outbound connection, it is the id of the old member
+   * that this node meant to dial.
    */
   readonly witness: NodeId;
 }
 
-/** The origin of a node's lineage, and the origins of the lineages that it has superseded. */
+/** Identifies a node and its lineage. */
 export interface OwnLineage {
   readonly nodeId: NodeId;
   readonly origin: OriginId | null;
+  /** The origins of the earlier lineages that this node's lineage has replaced. */
   readonly replaces: readonly OriginId[];
 }
 

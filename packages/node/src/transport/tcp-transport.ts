@@ -34,14 +34,14 @@ export interface PeerAddress {
 /** Decides which Raft messages pass between the node and its peers. */
 export interface MessageFilter {
   admits(from: NodeId, message: RaftMessage): boolean;
-  /** The message to send in its place, or null to drop it. */
+  /** Returns the message to send instead of `message`, or null to send nothing. */
   outbound(message: RaftMessage, to: NodeId): RaftMessage | null;
 }
 
 export interface TcpTransportOptions {
   /** The other members that are known at startup. */
   readonly peers: readonly PeerAddress[];
-  /** Builds the Hello for each new connection. `bulk`: the connection carries snapshots. */
+  /** Builds the Hello for each new connection. `bulk` is true if the connection carries snapshots. */
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
   /** Default: plaintext, on `stack`. */
   readonly dialer?: Dialer;
@@ -316,11 +316,10 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * The state of the link to `id`. A node that runs on a copied or outdated data directory is
-   * banned from Raft. If the peer refuses only because it is banned itself, no refusal is reported
-   * here, since the peer's status shows that.
-   * @param ownBan The refusal that banned this node, if any. It is reported in place of the
-   * link's own refusal.
+   * The state of the link to `id`, including any handshake refusal. A node is banned from Raft if
+   * it runs on a copied or outdated data directory. Refusals caused by the peer's own ban are left
+   * out, because the peer's status reports that ban.
+   * @param ownBan The refusal that banned this node, if any. It replaces the link's refusal.
    */
   contact(id: NodeId, ownBan: HelloRefused | null = null): PeerContact {
     const link = this.#peers.get(id)?.messageLink;
@@ -437,8 +436,9 @@ export class TcpTransport implements Transport {
     if (this.#closed) return;
     this.#lastContactMs.set(id, this.#options.clock.nowMs());
     if (this.#options.filter?.admits(id, message) === false) return;
-    // Both `onMessage` and `onBatchEnd` can make the Raft driver run a step. Schedule the batch end
-    // first, so that it comes before the step that the message schedules, and one step serves both.
+    // Both `onMessage` and `onBatchEnd` can make the Raft driver run a step. `onMessage` only
+    // schedules its step. Scheduling `onBatchEnd` ahead of that step lets a single step serve both
+    // calls.
     this.#scheduleBatchEnd();
     handlers.onMessage(id, message);
   }

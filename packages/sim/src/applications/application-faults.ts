@@ -16,8 +16,9 @@ const OPERATOR_INTERVAL_MEAN_MS = 2500;
 /** The minimum length of an outage, chosen to exceed a lease's 2 s TTL. */
 const OUTAGE_MIN_MS = 2500;
 /**
- * The time allowed for one disk rollback (see `#rollBack`), until the delayed replies and events
- * have reached the programs.
+ * The time allowed for one disk rollback, in which the cluster restarts from earlier copies of its
+ * disks. It includes the time for delayed replies and events to reach the client programs. See
+ * `#rollBack`.
  */
 const ROLLBACK_MS = 2500;
 
@@ -90,8 +91,8 @@ export class ApplicationFaults {
         () => this.#runOperatorAction(onClusterReplaced),
       ]);
     };
-    // Most runs begin with a disk rollback before any other fault starts, because amid other faults
-    // a rollback seldom has any writes to undo.
+    // Most runs begin with a disk rollback, before any other fault. Once other faults are active, a
+    // rollback seldom has any writes to undo.
     if (onClusterReplaced !== undefined && this.#random.chance(0.7)) {
       this.startDelayMs = ROLLBACK_MS;
       this.#rollBack(onClusterReplaced);
@@ -200,8 +201,9 @@ export class ApplicationFaults {
       this.#testbed.coverage.add("clustersRestored");
       onClusterReplaced();
     } else if (cluster.lineage.firstEpochRevision < Infinity) {
-      // Each leader writes a random id to the log, called an epoch. Back up only after the first
-      // epoch: before it, a client cannot always detect a restore (decision 0017).
+      // Each new leader logs a random id, called an epoch, and clients compare epochs to detect a
+      // restore. So back up only once the cluster's current history (`lineage`) contains an epoch.
+      // Restoring an earlier backup could go undetected (decision 0017).
       this.#backups.push(cluster.backUp());
     }
     this.#startAll();
@@ -215,8 +217,8 @@ export class ApplicationFaults {
 
   /**
    * Saves all disks, lets the cluster run briefly, and then restarts it from the saved disks. For
-   * some programs, the replies and events of the undone interval are held back. They arrive after
-   * the restart, when the same program may already have connected to the restarted cluster.
+   * some programs, the replies and events sent between the save and the restart are delayed. They
+   * arrive after the restart, when the program may already have connected to the restarted cluster.
    */
   #rollBack(onClusterReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;
@@ -267,8 +269,8 @@ export class ApplicationFaults {
   #takeOverAddress(server: SimNode): void {
     const { cluster, deployments } = this.#targets;
     const { host } = server;
-    // Take over only one address, and only out of three or more: replacing a majority would amount
-    // to a rebuild.
+    // Take over at most one address, and only in a cluster of three or more nodes. Replacing a
+    // majority would amount to rebuilding the cluster.
     if (
       cluster.hosts.length < 3 ||
       cluster.hosts.some((clusterHost) => this.#hostsUnderFault.has(clusterHost))

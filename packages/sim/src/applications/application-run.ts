@@ -128,8 +128,9 @@ async function checkOneExtraScenario(testbed: Testbed): Promise<void> {
 }
 
 /**
- * While a client's cluster is down, a foreign cluster with the same cluster id takes over one of
- * its three addresses. Checks that the client does not use the foreign cluster.
+ * Checks that a client does not switch to a foreign cluster with the same cluster id. The client's
+ * own cluster is stopped, and the foreign cluster then starts at one of the client's three
+ * endpoints.
  */
 async function checkForeignNode(testbed: Testbed): Promise<void> {
   const ownCluster = new Deployment(testbed, { name: "own", hosts: ["own1", "own2", "own3"] });
@@ -141,8 +142,8 @@ async function checkForeignNode(testbed: Testbed): Promise<void> {
     if (!((await resultOrError(user.client.put("k", "v"))) instanceof Error)) {
       ownCluster.stop();
       new Deployment(testbed, { name: "stranger", hosts: ["own1"], clusterId: "own" }).start();
-      // Ignore the first read: it would fail even if the client wrongly switched to the foreign
-      // cluster.
+      // Only the second read is checked. The first would fail even in a client that wrongly
+      // switches to the foreign cluster.
       await resultOrError(user.client.get("k"));
       const read = await resultOrError(user.client.get("k"));
       requireInvariant(read instanceof Error, "One History", () => "a client followed a stranger");
@@ -153,10 +154,10 @@ async function checkForeignNode(testbed: Testbed): Promise<void> {
 }
 
 /**
- * Checks that a client tells two clusters with the same cluster id apart by their member lists.
- * Normally the client compares their origin ids. A cluster gets that unique id once all its initial
- * members have been up, which in other runs happens too quickly for this test. Here one initial
- * member never starts, so the cluster never gets an origin id.
+ * Checks that a client can use member lists to distinguish two clusters with the same cluster id.
+ * Normally the client compares origin ids instead. An origin id is a unique id that a cluster gets
+ * once all its initial members have been up. In other scenarios that happens too quickly to test
+ * the member lists. Here one initial member never starts, so the cluster never gets an origin id.
  */
 async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
   const incompleteCluster = new Deployment(testbed, {
@@ -203,8 +204,8 @@ function deploy(
     storeLimits: plan.store?.limits ?? DEFAULT_STORE_LIMITS,
     createApplication: (boot) =>
       new SimApplication(boot, (execution) => {
-        // Fail the run directly: the node would mistake a thrown violation for a failure of its
-        // application.
+        // Report a violated invariant to the testbed. If it were thrown, the node would mistake it
+        // for a failure of its application.
         try {
           commandLedger.recordExecution(execution);
         } catch (error) {
@@ -222,8 +223,9 @@ function deploy(
 }
 
 /**
- * Every writer must get a write acknowledged, and every other user must complete
- * `requiredCompletions` lock acquisitions or queries.
+ * Requires every simulated client to make progress. Each writer must get a write acknowledged. Each
+ * of `otherUsers` must complete `requiredCompletions` more lock acquisitions or queries, which it
+ * counts in `turns`.
  */
 async function requireProgress(
   testbed: Testbed,

@@ -16,8 +16,9 @@ export class AppliedChanges {
   readonly cluster: string;
   revision = 0;
   /**
-   * The store's revision when a leader first logged an epoch, or Infinity if none has yet. An epoch
-   * is a random id for one leadership. Clients compare these ids to detect a restore.
+   * The store's revision when the first epoch was written to the log, or Infinity before that. An
+   * epoch is a random id that a leader logs for its time in office. Clients compare epochs to
+   * detect a restore.
    */
   firstEpochRevision: number = Infinity;
   /** When a restore or a rebuild ended this lineage. Infinity until then. */
@@ -26,8 +27,9 @@ export class AppliedChanges {
   readonly #outdatedAtMsByRevision: number[] = [];
   readonly #changesByRevision = new Map<number, readonly string[]>();
   /**
-   * The lineage that this one was restored from. A restore does not apply the changes in the
-   * backup's snapshots again, so {@link changesAt} looks them up in the earlier lineage.
+   * The lineage that this one was restored from. Changes that a restore loads as part of a snapshot
+   * are never applied one by one, so they are not recorded here. {@link changesAt} looks them up in
+   * the earlier lineage.
    */
   readonly #restoredFrom: AppliedChanges | null;
 

@@ -76,8 +76,9 @@ async function checkConnectsWhileBusy(testbed: Testbed, program: SimProgram): Pr
     () => `a program that blocks for ${LONG_LOOP_BLOCK_MS} ms cannot connect`,
   );
   unblock();
-  // `blockEventLoop` pauses the simulated process and sets a timer to resume it. Wait until its last
-  // timer has fired, or that timer would cut short a pause of the next `blockEventLoop` call.
+  // `blockEventLoop` pauses the simulated process, and sets a timer to resume it. One such timer
+  // may still be pending after `unblock`. Let it fire now, so that it cannot end a later pause too
+  // early.
   await testbed.runFor(LONG_LOOP_BLOCK_MS);
 }
 

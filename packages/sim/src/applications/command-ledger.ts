@@ -8,8 +8,8 @@ import type { Execution } from "./sim-application.ts";
  */
 export class CommandLedger {
   /**
-   * The reply of each executed command, by lineage and log index. Each rebuild or restore of the
-   * cluster starts a new lineage.
+   * The reply of each executed command, by lineage and log index. A lineage is one generation of
+   * the cluster: each rebuild or restore starts the next one.
    */
   readonly #replyByLogPosition = new Map<string, string>();
   /**
@@ -40,9 +40,10 @@ export class CommandLedger {
    * Starts checking one call (a command or a query). Pass the call's answer to the returned
    * function.
    * The answer must be a state that the application really had. A linearizable call must also see
-   * at least as many commands as every call that ended before it began. That proves
-   * linearizability, because the states of a lineage form a single sequence.
-   * A null answer comes from a query that found fewer than `minCount` commands.
+   * at least as many commands as any call that had ended before this one began. Comparing counts is
+   * enough, because within a lineage each count belongs to exactly one state.
+   * A query can wait until `minCount` commands have been applied. Its answer is null if there are
+   * still fewer.
    */
   beginCall(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
     const lineage = this.#currentLineage();

@@ -15,11 +15,14 @@ export interface DeploymentOptions extends Partial<
   Pick<NodeSettings, "storeLimits" | "issuer" | "budgetBytes" | "createApplication">
 > {
   readonly name: string;
-  /** Where n1, n2, … run. */
+  /** The host of each node, in the order n1, n2, … */
   readonly hosts: readonly string[];
   /** Default: `name`. Two deployments may share a cluster id, because real operators reuse ids too. */
   readonly clusterId?: string;
-  /** Called after `onChange`, whenever a node has applied an entry. */
+  /**
+   * Called whenever a node has applied an entry, after {@link Deployment.onChange} has reported the
+   * entry's changes.
+   */
   readonly onApplied?: (entry: LogEntry, result: KvResult | null, machine: KvStateMachine) => void;
   /** Default: the nodes do not serve etcd's API. */
   readonly etcd?: {
@@ -39,8 +42,8 @@ export interface Backup {
 export class Deployment {
   readonly hosts: readonly string[];
   /**
-   * The changes applied in each lineage, oldest lineage first. A lineage is the cluster's history
-   * from its creation, or from a rebuild or restore, until the next rebuild or restore.
+   * Every history (lineage) that the cluster has had, oldest first. The cluster starts with one
+   * history, and each rebuild or restore begins another.
    */
   readonly lineages: AppliedChanges[] = [];
   onChange: (event: WatchEvent) => void = () => undefined;

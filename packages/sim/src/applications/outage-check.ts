@@ -29,7 +29,10 @@ export interface OutagePlan {
    * crash.
    */
   readonly gapMs: number;
-  /** Whether the leader crashes during the last grace period. */
+  /**
+   * Whether the leader crashes after the last outage, while leases are still within
+   * `LEASE_GRACE_MS`.
+   */
   readonly hasFailover: boolean;
 }
 
@@ -43,8 +46,9 @@ function randomOutagePlan({ random: rootRandom }: Testbed): OutagePlan {
 }
 
 /**
- * Takes a healthy cluster out of service for longer than its leases last. Registered services and
- * keys whose leases are being renewed must survive. The key of a dead client must expire.
+ * Checks that leases survive outages that are longer than their TTLs. It takes a healthy cluster
+ * out of service, and brings it back. Registered services must survive, and so must keys whose
+ * leases are being renewed. The key of a dead client must expire.
  */
 export async function checkOutages(
   testbed: Testbed,

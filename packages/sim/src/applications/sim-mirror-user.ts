@@ -44,8 +44,8 @@ export class SimMirrorUser {
   }
 
   /**
-   * On a healthy cluster, the mirror must report the state `current`, and both it and the second
-   * copy must match the store.
+   * Checks, on a healthy cluster, that the mirror reports the state `current`. Both the mirror and
+   * `#copyFromChanges` must match the store.
    */
   async check(testbed: Testbed): Promise<void> {
     requireInvariant(

@@ -82,9 +82,9 @@ export class SimWriter {
       );
     }
     this.#lastAcknowledged = { revision, change, cluster: lineage.cluster };
-    // Clients detect a restore or rebuild by epochs, the random ids that leaders write to the log.
-    // If this write precedes the lineage's first epoch, the client may move to another lineage
-    // without noticing (decision 0017).
+    // Leaders write random ids, called epochs, to the log, and a client compares them to detect a
+    // restore or rebuild. A write from before the first epoch leaves the client nothing to compare.
+    // Its next write may then go to another lineage without an error (decision 0017).
     this.#mayChangeLineage = revision <= lineage.firstEpochRevision;
     this.acknowledgedWriteCount += 1;
   }

@@ -18,8 +18,8 @@ const CHECK_INTERVAL_MS = 100;
  * Checks the clients of a follower whose link is too slow for the write rate. The follower keeps
  * sending watch events, but falls ever further behind.
  * - A watch on that follower must move to another node, exactly once.
- * - A mirror that can reach only that follower must report how outdated it is. A mirror is a
- * client's local copy of keys.
+ * - A mirror (a client's local copy of keys) that can reach only that follower must report how
+ * outdated its copy is.
  */
 export async function checkSlowMember(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("slow member");

@@ -10,8 +10,8 @@ const CONCURRENT_WRITES_PER_CLIENT = 8;
 const LIVENESS_LIMIT_MS = 60_000;
 
 /**
- * The outcome of each write, by the unique marker key that the write also puts. True means
- * acknowledged, and false means refused. A write with an unknown outcome has no entry.
+ * The outcome of each write: true if acknowledged, false if refused, and absent if unknown. Each
+ * write also stores a unique marker key, which is its key in this map.
  */
 type WriteOutcomes = Map<string, boolean>;
 

@@ -12,8 +12,8 @@ export const COUNTER_KEY = "counter";
 export const RECEIPT_KEY = "receipt";
 
 /**
- * A record of what a transaction read, for the checker. Each transaction that writes also puts this
- * record under {@link RECEIPT_KEY}.
+ * A record of what a transaction read, for the checker. Every transaction that is not read-only
+ * stores its receipt under {@link RECEIPT_KEY}.
  */
 export interface Receipt {
   readonly id: string;

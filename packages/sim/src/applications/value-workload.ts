@@ -19,22 +19,22 @@ const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS_PREFIX + name);
 const TTL_MS = 2000;
 const PAUSE_MEAN_MS = 120;
 /**
- * Pause between two reads of a transaction. A lack of snapshot isolation is detectable only if two
- * commits fall between the reads.
+ * The mean pause between the reads of a read-only transaction. It is long because a lack of
+ * snapshot isolation is detectable only if two commits fall between the reads.
  */
 const READER_PAUSE_MS = 300;
 const WRITER_PAUSE_MS = 15;
 const FINISH_TIMEOUT_MS = 30_000;
 /**
- * The namespace for testing open-ended ranges. It sorts before the programs' other keys, so a range
- * that escapes it would include them.
+ * The namespace for testing open-ended ranges. It sorts before the workload's other keys. So if a
+ * bug let a range run past the end of the namespace, those keys would show up in the result.
  */
 const OPEN_RANGE_NAMESPACE = "a/";
 
 /**
  * A workload of simulated client programs that use transactions, TTLs and JSON values, all inside a
- * namespace. Their results are checked against the history of changes that the cluster applied.
- * Each rebuild or restore starts a new such history, called a lineage.
+ * namespace. Their results are checked against the cluster's lineage: the sequence of changes that
+ * it applied. Rebuilding or restoring the cluster starts a new lineage.
  */
 export class ValueWorkload {
   readonly programs: readonly SimProgram[];
@@ -173,8 +173,8 @@ export class ValueWorkload {
     await using watch = keySpace.watch(keys, { startRevision: revision, timeoutMs: TTL_MS });
     const seen = [...(await keySpace.list(keys)).kvs];
     seen.push(...(await keySpace.deleteRange(keys, { prevKv: true })).prevKvs);
-    // Wait with a timeout: the cluster may have been rebuilt or restored before the watch opened,
-    // and then lacks the put.
+    // Wait with a timeout. If the cluster was rebuilt or restored before the watch opened, the put
+    // above is lost and its event never arrives.
     const firstWatchResult = await Promise.race([resultOrError(watch.next()), this.#sleep(TTL_MS)]);
     if (firstWatchResult !== null && !(firstWatchResult instanceof RequestError)) {
       seen.push(...(firstWatchResult.value?.events.map(({ kv }) => kv) ?? []));

@@ -199,7 +199,7 @@ export class WrongBranchStore extends KvStateMachine {
   }
 }
 
-/** Reports the wrong key for every third change, so that the watchers of its key are not found. */
+/** Reports the wrong key for every third change, so that watchers of the real key miss the change. */
 export class HiddenChangeStore extends KvStateMachine {
   override changedKeyAt(position: number): Uint8Array {
     return position % 3 === 2 ? Buffer.from("secret") : super.changedKeyAt(position);

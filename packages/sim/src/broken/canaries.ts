@@ -28,8 +28,8 @@ import { simulate } from "../campaign/simulation.ts";
 import type { StorageKind } from "../campaign/simulation-plan.ts";
 
 /**
- * A canary: a node with a deliberate bug, which the simulator must detect. If it does not, its
- * passing runs mean nothing.
+ * A canary: a node with a deliberate bug that the simulator must detect. This one grants its vote
+ * to every candidate. A simulator that misses the bug cannot be trusted when a run passes.
  */
 export const CANARY: NodeParts = { createCore: fixedVoteCore(true) };
 
@@ -38,14 +38,17 @@ export interface Canary {
   /** What the broken part does. */
   readonly claim: string;
   readonly invariant: Invariant;
-  /** The expected violation message. Several checks may report the same invariant. */
+  /**
+   * The expected violation message. It identifies the check, since several checks may report the
+   * same invariant.
+   */
   readonly says: RegExp;
   /**
    * Whether the run uses the store features added after release 0.1, such as transactions, watches
    * and leases. Default: false.
    */
   readonly usesStore?: boolean;
-  /** Default: `model`. */
+  /** The nodes' storage implementation. Default: `model`, a simulated disk. */
   readonly storage?: StorageKind;
   readonly createParts: () => NodeParts;
 }
@@ -60,9 +63,9 @@ const FAULT_FREE_RUN = {
 } satisfies PlanOverrides;
 
 /**
- * The deliberate bugs that the simulator must detect. They do not cover every check. Instead they
- * show that the checkers are connected: there is a bug for each path by which the simulator feeds
- * events to a checker, and for each check that many others rely on. The unit tests of
+ * The deliberate bugs that the simulator must detect. Their purpose is to show that events really
+ * reach the checkers, not to trigger every check. There is one bug for each path from the simulator
+ * to a checker, and one for each check that many other checks rely on. The unit tests of
  * `ClusterChecker` and `StepMonitor` verify that those classes call all of their checks.
  */
 export const CANARIES: readonly Canary[] = [
@@ -219,10 +222,11 @@ async function findFirstFailure(
 }
 
 /**
- * The coverage marks that a campaign complains about if no run reaches them. To find them, this
- * builds fake campaigns and collects their complaints. In the first campaign, no mark was reached.
- * A rare mark is required only if its prerequisite mark was reached often. So each further campaign
- * reaches one prerequisite often, and nothing else.
+ * Finds the coverage marks that a campaign reports as missing if no run reaches them. It builds
+ * fake campaigns and collects what they report. The first campaign reaches no mark at all. That
+ * does not reveal the `RARE_MARKS`, each of which is required only once its prerequisite mark
+ * (`of`) was reached `atLeast` times. So there is one more campaign per prerequisite, which reaches
+ * only that mark, often enough.
  */
 function findEnforcedMarks(): ReadonlySet<CoverageMark> {
   const thresholds = Object.values(RARE_MARKS);
@@ -235,7 +239,7 @@ function findEnforcedMarks(): ReadonlySet<CoverageMark> {
   );
 }
 
-/** A campaign of `seeds` seeds in which only `coverage` happened. */
+/** A fake campaign of `seeds` empty runs, whose only coverage counts are those in `coverage`. */
 function idleCampaign(seeds: number, coverage: CoverageCounts): Campaign {
   const campaign = new Campaign();
   campaign.coverage.addCounts(coverage);

@@ -7,7 +7,10 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** At this multiple of its limit, a log is compacted regardless of other work. */
+/**
+ * A log that reaches this multiple of the snapshot threshold is compacted, however busy the node
+ * is.
+ */
 const FORCED_COMPACTION_FACTOR = 4;
 /** Allowance for entries applied in one batch, or while a snapshot is being written. */
 const SLACK_BYTES = 64 * 1024;
@@ -30,9 +33,9 @@ const WAIT_AFTER_REJOIN_US = 600_000;
 /** How long a leader that receives nothing may prevent the election of another. */
 const STEP_DOWN_LIMIT_US = 30_000_000;
 /**
- * `checkOneWayPartition` needs a voter whose election timer can expire before the old leader's.
- * This is how much slower that voter's clock may run. Timeouts are random, so at this ratio the
- * voter is still first in about one round out of five.
+ * How much slower than the old leader's clock a voter's clock may run in `checkOneWayPartition`.
+ * That check needs a voter whose election timer can expire before the old leader's. Timeouts are
+ * random, so at this ratio the voter still times out first in about one round out of five.
  */
 const VOTER_CLOCK_SLOWDOWN_MAX = 1.25;
 
@@ -213,7 +216,7 @@ export async function checkLeadershipTransfer(
   const target = random.pick(targets);
   // Block removed servers, which could disrupt the target's election. Without pre-votes, they keep
   // campaigning with ever higher terms. A member ignores such vote requests only while it has a
-  // leader (Diss. §4.2.3), and during the election it has none.
+  // leader (Diss. §4.2.3), and there is no leader during the election.
   const members = allMembers(viewBefore.configuration);
   const disruptive = cluster.nodes.filter(
     ({ id }) => plan.raft.plainElections === true && !members.includes(id),
@@ -249,8 +252,9 @@ export async function checkOneWayPartition(
   if (!hasQuorum(viewBefore.configuration, (id) => id !== oldLeader.id)) return;
   const otherNodes = cluster.nodes.filter((node) => node !== oldLeader);
   // Without pre-votes, the old leader campaigns forever, because it never receives the votes. Each
-  // vote for it resets that voter's election timer (Raft Fig. 2). So a new leader is possible only
-  // if some voter's clock is fast enough to time out before the next campaign.
+  // time a voter grants it a vote, the voter resets its own election timer (Raft Fig. 2). So a new
+  // leader is possible only if some voter's clock is fast enough to time out before the next
+  // campaign.
   const hasOtherCandidate = otherNodes.some(
     ({ id, settings }) =>
       isVoter(viewBefore.configuration, id) &&

@@ -35,8 +35,8 @@ export async function checkOperatorMistakes(cluster: SimCluster, newNode: SimNod
   const administrator = streams === null ? null : new SimAdministrator(cluster, streams);
   if (administrator !== null) await checkAddressChanges(administrator, newNode, leader);
   const paused = await pauseMinority(cluster, leader, newNode);
-  // Expect a refusal only with an odd number of voters. With an even number the removal is safe,
-  // because the majority shrinks.
+  // Expect a refusal only with an odd number of voters. With an even number, the removal is safe
+  // because it also lowers the quorum: 4 voters need 3, but 3 voters need only 2.
   if (voters.length % 2 === 1) {
     await checkRemovalIsRefused(cluster, administrator, leader, newNode.id);
   }

@@ -8,8 +8,8 @@ import { memberAddresses, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /**
- * A log keeps `trailingEntries` entries after a snapshot. The isolated leader appends that many
- * entries, plus this number.
+ * How many entries the isolated leader appends in addition to `trailingEntries`, which is the
+ * number of entries that a log keeps after a snapshot.
  */
 const EXTRA_UNREPLICATED_ENTRIES = 12;
 /** The largest value written here, which keeps entries within the size that simulations allow. */

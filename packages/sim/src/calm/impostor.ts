@@ -25,8 +25,8 @@ import { SimStack, ROGUE_HOST } from "../network/sim-stack.ts";
 
 const WAIT_LIMIT_US = 30_000_000;
 /**
- * How long to watch whether the members wrongly send a message to the impostor, a server with
- * another cluster's data.
+ * How long to watch for messages that the members must not send to the impostor. The impostor is a
+ * server that has another cluster's data.
  */
 const OBSERVATION_US = 300_000;
 

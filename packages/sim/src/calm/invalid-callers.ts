@@ -52,9 +52,9 @@ interface ProbeTarget {
    * The members that the node has admitted, each with its last known boot. A boot identifies a data
    * directory (`incarnation`) and one process start.
    */
-  readonly peers: readonly (readonly [id: NodeId, start: PeerBoot])[];
+  readonly peers: readonly (readonly [id: NodeId, boot: PeerBoot])[];
   /** Removed servers, each with the identity of its next boot. */
-  readonly retired: readonly (readonly [id: NodeId, start: PeerBoot])[];
+  readonly retired: readonly (readonly [id: NodeId, boot: PeerBoot])[];
 }
 
 /**
@@ -153,7 +153,8 @@ class AdmissionProber {
     const answer = await this.#put(leader.id, Buffer.from("no room"));
     trouble.isFull = false;
     const after = leader.view();
-    // A server that no longer leads refuses for that reason, whether or not its disk is full.
+    // If the server lost leadership meanwhile, it may have refused the write as a non-leader. The
+    // reply then says nothing about the full disk.
     if (after?.role !== "leader" || after.currentTerm !== before?.currentTerm) return;
     this.#checkReply(leader.id, "writes to a full disk", answer, "storageFull, notApplied");
   }

@@ -6,8 +6,8 @@ import type { SimLibraryClient } from "../clients/sim-library-client.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /**
- * To silence a client is to pause it, or to cut it off from all nodes. This is the mean delay
- * between a write and the start of the silence.
+ * The mean delay between a client's write and the moment when the client is silenced. A silenced
+ * client is either paused or cut off from all nodes.
  */
 const SILENCE_START_DELAY_MEAN_US = 3_000;
 /**
@@ -36,8 +36,8 @@ export interface SilenceOptions {
   /** Called when the silence has ended. */
   onEnded(): void;
   /**
-   * Whether the run has stopped injecting faults. From then on, the pending steps that would begin
-   * or end this silence are skipped.
+   * Whether the run has stopped injecting faults. Once it has, the timers that would begin or end
+   * this silence do nothing.
    */
   haveFaultsEnded(): boolean;
 }
@@ -63,10 +63,10 @@ export function silenceClient(client: SimLibraryClient, silence: SilenceOptions)
 }
 
 /**
- * Checks that clients recover from the expiry of their sessions (Diss. §6.3). After the run's
- * faults have ended, it silences each client that is being served, possibly in the middle of a
- * write, so that its session expires. Unless the leader changes, each client must then be served
- * again, in a new session.
+ * Checks that clients recover from the expiry of their sessions (Diss. §6.3). The check runs after
+ * fault injection has ended. It picks the clients that are being served, meaning that their writes
+ * are acknowledged. Each is silenced, possibly in the middle of a write, so that its session
+ * expires. Unless the leader changes, each must then be served again, in a new session.
  */
 export async function checkSessionExpiry(
   cluster: SimCluster,

@@ -86,7 +86,10 @@ export class Campaign {
     return this.coverage.missing(this.marks).filter((mark) => this.#hadEnoughOpportunities(mark));
   }
 
-  /** Whether the mark had enough opportunities to occur. */
+  /**
+   * Whether the campaign was large enough that the mark should have been reached. A rare mark is
+   * expected only after a minimum number of seeds, or of occurrences of another mark.
+   */
   #hadEnoughOpportunities(mark: CoverageMark): boolean {
     const threshold = RARE_MARKS[mark];
     if (threshold === undefined) return true;

@@ -18,8 +18,8 @@ import { NOT_ON_THIN_LINKS, withThinLinks } from "./thin-plan.ts";
 const CLUSTER_SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
 
 /**
- * Picks the faults of a plan. Omitted faults still consume their random numbers, so omitting one
- * does not change the rest of the seed's plan.
+ * Picks the faults of a simulation plan. A fault that the caller omits still consumes its random
+ * numbers, so the same seed gives an otherwise identical plan.
  */
 class FaultPicker {
   /** The faults that are enabled. */
@@ -59,8 +59,8 @@ const STORE_FEATURES_SHARE = 2 / 3;
 const STREAMS_SHARE = 1 / 12;
 
 /**
- * Share of the remaining plans that transfer megabytes over thin links, meaning links with low
- * bandwidth.
+ * Share of plans that transfer megabytes over low-bandwidth ("thin") links. It applies only to the
+ * plans that {@link STREAMS_SHARE} did not select.
  */
 const LOW_BANDWIDTH_SHARE = 1 / 100;
 

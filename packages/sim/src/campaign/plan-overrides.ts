@@ -11,7 +11,7 @@ import type {
 import { FAULTS, nodeNames } from "./simulation-plan.ts";
 
 /**
- * Activities other than faults that a run can omit. The less obvious ones:
+ * A run can omit these activities, as well as faults. The less obvious ones:
  * - `changes`: membership changes.
  * - `leases`: lease reads.
  * - `expiry`: session expiry.
@@ -37,7 +37,7 @@ export const DISPENSABLE: readonly Dispensable[] = [...FAULTS, ...ACTIVITIES];
 
 /** The sizes that can be overridden, and the minimum of each. */
 export const SIZE_MINIMA = {
-  /** Duration of the fault phase. */
+  /** Duration of the phase in which faults are injected, to test safety. */
   "safety-ms": 5,
   /** Voters at the start. */
   nodes: 1,
@@ -54,8 +54,9 @@ export const SIZE_MINIMA = {
 export type SizeName = keyof typeof SIZE_MINIMA;
 
 /**
- * Changes to the plan that a seed produces, used to shrink a failure. The same seed and overrides
- * give the same run. The names match the command line.
+ * Changes to the plan that a seed produces. They are used to reduce a failing run to a smaller one
+ * that still fails. The same seed and overrides give the same run. The field names match the
+ * command-line flags.
  */
 export interface PlanOverrides {
   /**

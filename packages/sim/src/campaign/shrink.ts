@@ -37,15 +37,15 @@ const SIZES_TO_REDUCE = [
   "value-bytes",
 ] as const;
 
-/** The smallest run found, and how many runs that took. */
+/** The smallest failing run, and how many runs it took to find. */
 export interface Shrunk extends FailingRun {
   readonly runs: number;
 }
 
 /**
- * Shrinks a failure: omits faults and activities, reduces the numbers of nodes, clients and keys,
- * and bisects the duration, as long as the same invariant is violated. The search is greedy, so a
- * smaller failure may exist.
+ * Searches for a smaller run that violates the same invariant. It omits features (kinds of fault
+ * and optional activities), reduces the numbers of nodes, clients and keys, and bisects the
+ * duration. The search is greedy, so an even smaller failing run may exist.
  */
 export async function shrinkFailure(options: ShrinkOptions): Promise<Shrunk> {
   const shrinker = new Shrinker(options);
@@ -91,7 +91,7 @@ class Shrinker {
     if (endMs < this.#sizes()["safety-ms"]) await this.#trySize("safety-ms", endMs);
   }
 
-  /** Tries to omit everything, then each half, then one item at a time. */
+  /** Tries to omit all features, then each half of them, then one feature at a time. */
   async #omitFeatures(): Promise<void> {
     const plan = planForSeed(this.#options.seed, this.#smallestRun.overrides);
     // Prefer the message-level network model, whose traces are easier to read than those of byte

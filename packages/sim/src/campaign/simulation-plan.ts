@@ -80,7 +80,7 @@ export type StorageKind = "model" | "sqlite";
  * and leases.
  */
 export interface StoreSettings {
-  /** How much history it retains. */
+  /** How much history the store retains. */
   readonly limits: StoreLimits;
   /** The number of simulated clients that use these features. */
   readonly userCount: number;
@@ -98,6 +98,7 @@ export interface StoreSettings {
 export const BANDWIDTH_LIMIT_SCOPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
 
 export interface BandwidthLimits extends LinkLimit {
+  /** Which links are limited. */
   readonly shape: (typeof BANDWIDTH_LIMIT_SCOPES)[number];
 }
 
@@ -110,12 +111,12 @@ export interface SimulationPlan {
   readonly network: NetworkFaults;
   /** Null if the run uses whole messages instead of byte streams. */
   readonly streams: StreamFaults | null;
-  /** Null: machines have unlimited bandwidth. */
+  /** Limits on the bandwidth of the network links. Null if it is unlimited. */
   readonly thinLinks: BandwidthLimits | null;
   readonly disk: DiskSpeed;
   /**
-   * Mean duration of an event loop iteration. Messages and reads can arrive during it, before the
-   * node applies committed entries.
+   * Mean duration of an event loop iteration. This is the window in which messages and reads can
+   * arrive before the node applies newly committed entries.
    */
   readonly loopIterationMeanUs: number;
   /** Mean interval between injected faults. */

@@ -60,7 +60,7 @@ const SUBSCRIBER_CHANCE = 0.5;
 
 const OPERATOR_RETRY_US = 1_000_000;
 
-/** Time after which a leader must have stopped trying to tell an unreachable server of its removal. */
+/** How long a leader may keep trying to tell an unreachable server that it was removed. */
 const REMOVAL_NOTICE_LIMIT_US = 3_000_000;
 
 export interface SimulationOptions {
@@ -215,7 +215,8 @@ async function runDefaultScenario(
   await subscriber?.requireConvergence();
   await requireBoundedLogs(cluster, plan);
   await requireNoHalfOpen(cluster);
-  // Runs with limited bandwidth end here, because the checks below assume local-network latency.
+  // Runs with limited bandwidth (`thinLinks`) end here, because the checks below assume
+  // local-network latency.
   if (plan.thinLinks !== null) return checkThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
   await checkInvalidCallers(cluster);
   await checkImpostorRejected(cluster);
@@ -232,6 +233,7 @@ async function runDefaultScenario(
   await forceSnapshotConflict(cluster, plan);
 }
 
+/** A watching client. `settle` moves it to a running node, so that it can catch up. */
 type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isCaughtUp">;
 
 /** The cluster's clients. */

@@ -19,7 +19,7 @@ const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
 /**
  * Simulations with a short session TTL repeatedly silence a client, by pausing or partitioning it.
- * This is the mean time for which the client runs undisturbed in between.
+ * This is the mean time from the end of one silence to the start of the next.
  */
 const UNDISTURBED_MEAN_US = 400_000;
 

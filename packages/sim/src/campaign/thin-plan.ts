@@ -8,10 +8,12 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 import { BANDWIDTH_LIMIT_SCOPES } from "./simulation-plan.ts";
 
 /**
- * Faults that are disabled in runs on thin (low-bandwidth) links. Such runs look for needless
- * elections and repeated transfers. Clock and election faults would cause elections by themselves,
- * and a damaged snapshot is legitimately sent twice. The stream faults split megabytes into tiny
- * reads, which take too long to simulate.
+ * Faults that are disabled in runs on thin (low-bandwidth) links. Such runs check that low
+ * bandwidth causes no needless elections or repeated snapshot transfers.
+ * - The clock faults, `earlyTimeout` and `plainElections` would cause elections by themselves.
+ * - `oddRead`, `slowReader` and `smallWindow` split megabytes into tiny reads, which take too long
+ * to simulate.
+ * - `snapshotDamage` makes a second transfer legitimate.
  */
 export const NOT_ON_THIN_LINKS: readonly Fault[] = [
   "clockDrift",
@@ -25,8 +27,8 @@ export const NOT_ON_THIN_LINKS: readonly Fault[] = [
 ];
 
 /**
- * Adapts a plan that simulates connections as byte streams to thin links. It limits the bandwidth,
- * and uses large values and the daemon's default timeouts.
+ * Returns a variant of `plan` with limited bandwidth, large values and the daemon's default
+ * timeouts. `plan` must simulate connections as byte streams.
  */
 export function withThinLinks(plan: SimulationPlan, random: SeededRandom): SimulationPlan {
   const voters = ["n1", "n2", "n3", "n4", "n5"].slice(0, random.pick([3, 3, 5]));

@@ -9,7 +9,10 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
  */
 const SLACK_MS = 50;
 
-/** The true time and the term at which a leader gave a command its timestamp. */
+/**
+ * When a leader first used a given timestamp in a command: the simulator's true time, and the
+ * leader's term.
+ */
 interface Stamp {
   readonly atUs: number;
   readonly term: Term;
@@ -25,8 +28,9 @@ export class LeaseTimeChecker {
   /** The fastest clock rate; null if clocks can jump, which voids the guarantee. */
   readonly #clockRateMax: number | null;
   /**
-   * Leaders measure leases in "cluster time", and put that time into each command as its timestamp.
-   * This maps each such timestamp to the true time and term of its first use.
+   * Leaders measure leases on a cluster-wide clock ("cluster time"), and write its reading into
+   * each command as a timestamp. This map gives the true time and term at which each timestamp was
+   * first used.
    */
   readonly #stamps = new Map<number, Stamp>();
 

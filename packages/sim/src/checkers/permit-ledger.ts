@@ -2,7 +2,7 @@ import type { WatchEvent } from "@quorate/wire";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { HeldLock } from "./lock-ledger.ts";
 
-/** The locks and semaphores that the ledger follows have names with this prefix. */
+/** Only the locks and semaphores whose names have this prefix are checked. */
 export const PERMITS_PREFIX = "permits/";
 
 interface Contender {
@@ -13,9 +13,9 @@ interface Contender {
 }
 
 /**
- * Checks each client that believes it holds a semaphore permit against the wait queue in the store.
- * A lock counts as a semaphore with one permit. Valid only until the cluster is rebuilt or
- * restored, and only with accurate clocks.
+ * Checks that a client believes it holds a semaphore permit only when the wait queue in the store
+ * entitles it to one. A lock counts as a semaphore with one permit. The check assumes accurate
+ * clocks, and is valid only until the cluster is rebuilt or restored.
  */
 export class PermitLedger {
   /** Everyone who holds or awaits a permit, by store key, oldest first. */

@@ -98,7 +98,7 @@ export class SimLibraryClient {
     this.#isActive = false;
   }
 
-  /** Pauses its process until the returned function is called. */
+  /** Pauses this client's process until the returned function is called. */
   pause(): () => void {
     const { trace } = this.#cluster;
     trace.record("pause", this.name, 0);
@@ -109,7 +109,7 @@ export class SimLibraryClient {
     };
   }
 
-  /** Blocks its traffic with these nodes until the returned function is called. */
+  /** Blocks traffic between this client and the given nodes until the returned function is called. */
   blockTraffic(
     streams: SimStreams,
     from: readonly SimNode[],
@@ -145,7 +145,10 @@ export class SimLibraryClient {
     }
   }
 
-  /** Usually one write. Sometimes a burst, on one connection and in one session. */
+  /**
+   * Usually sends one write. Sometimes sends a burst of concurrent writes, which share a connection
+   * and a session.
+   */
   async #writeSome(): Promise<void> {
     const extraWriteCount = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
     const writes = [this.#write(this.#drawChange())];
@@ -253,8 +256,8 @@ export class SimLibraryClient {
 
   /**
    * Traces the start of an operation, and describes it for the history checker. The description
-   * includes the highest log index that any client has seen so far. Only a stale read may return an
-   * older state.
+   * includes the highest log index that any client has seen so far. The operation must see the log
+   * up to at least that index, unless it is a stale read.
    */
   #beginOperation(key: Uint8Array, command: Uint8Array | null): Operation {
     const { checker, trace } = this.#cluster;

@@ -11,12 +11,15 @@ import type { SimStreams } from "../network/sim-streams.ts";
 
 const WATCHED_RANGE = { key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") };
 /**
- * The client opens several identical watches, so that a node sends one message to more than one
- * watch.
+ * The client opens several identical watches, to test the case in which one message from a node
+ * serves several watches.
  */
 const WATCH_COUNT = 3;
 
-/** A process that watches all shared keys through the client library, which picks the nodes. */
+/**
+ * A simulated process that watches the keys that the simulated clients share (`key-…`). It uses the
+ * real client library, so the library chooses which nodes to connect to.
+ */
 export class SimLibraryWatcher {
   readonly #name: string;
   readonly #cluster: SimCluster;

@@ -3,8 +3,8 @@ import type { HeldLock, LockLedger } from "../checkers/lock-ledger.ts";
 import { resultOrError, type SimProgram } from "./sim-program.ts";
 
 /**
- * Lock names. One is deliberately a prefix of the other, and holders also write data keys under
- * each name.
+ * Lock names. `locks/a` is listed twice so that it is picked more often. Its prefix deliberately
+ * also covers unrelated keys: those of the lock `locks/a/b`, and data keys that lock holders write.
  */
 const NAMES = ["locks/a", "locks/a", "locks/a/b"] as const;
 const TTL_MS = 2000;
@@ -21,9 +21,9 @@ export class SimLockUser {
   readonly #stop = new AbortController();
 
   /**
-   * `ledger` returns the checker to which lock acquisitions are reported, or null if clocks are
-   * unreliable. It is a function because the checker is replaced when the cluster is rebuilt or
-   * restored.
+   * `ledger` returns the checker that records and verifies lock acquisitions. It returns null if
+   * this run's clocks are unreliable. It is a function because the checker is replaced when the
+   * cluster is rebuilt or restored.
    */
   constructor(program: SimProgram, ledger: () => LockLedger | null) {
     this.program = program;

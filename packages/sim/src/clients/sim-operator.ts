@@ -30,9 +30,8 @@ export class SimOperator {
   readonly #random: SeededRandom;
   readonly #addressRandom: SeededRandom;
   /**
-   * The initial members. The operator deliberately assigns wrong addresses, but only to these. They
-   * know their peers' addresses from the start, so they can still dial out when nobody can dial
-   * them.
+   * The initial members. Only these are ever deliberately given a wrong address. An initial member
+   * knows its peers' addresses from the start, so it can still dial out when nobody can dial it.
    */
   readonly #initialMembers: ReadonlySet<NodeId>;
   #isActive = true;
@@ -144,8 +143,9 @@ export class SimOperator {
   }
 
   /**
-   * Changes a member's address, sometimes by mistake to an unused one or to another member's. There
-   * is only one mistake at a time, because the next address change corrects it.
+   * Changes a member's address. Sometimes simulates a mistake, by picking an unused address or
+   * another member's. At most one address is wrong at a time, because each address change also
+   * corrects the other members' addresses.
    */
   #changeAddress(current: ConfigurationTarget, id: NodeId): ConfigurationTarget {
     const otherAddresses = current.addresses.filter((member) => member.id !== id);
@@ -194,7 +194,10 @@ export class SimOperator {
   }
 }
 
-/** Asks the leader to replace the servers that lost their data. Returns whether none is left. */
+/**
+ * Asks the leader to replace the servers that lost their data. Returns true once no such server is
+ * a member, and no joint configuration is in effect.
+ */
 export function replaceLostMembers(cluster: SimCluster): boolean {
   const leader = cluster.leader();
   const configuration = leader?.view()?.configuration;
@@ -290,7 +293,7 @@ function addMalformedMember(current: ConfigurationTarget, hasBadAddress: boolean
   };
 }
 
-/** An alias of the node's address. */
+/** Another valid address for the same node. */
 function aliasAddress(id: NodeId): MemberAddress {
   return { id, address: `${id}.other:7001` };
 }

@@ -16,8 +16,8 @@ const MEAN_TIME_PER_NODE_US = 300_000;
 const MEAN_READ_TIMES_US = [200, 200, 20_000] as const;
 
 /**
- * A client that watches some keys and resumes on another node whenever it leaves one. It follows
- * the same rules as the client library.
+ * A client that watches some keys, and repeatedly moves its watch to a random node. It resumes the
+ * watch by the same rules as the client library.
  */
 export class SimWatcher {
   readonly #name: string;

@@ -58,9 +58,9 @@ export class StoreWorkload {
   }
 
   /**
-   * A random write command for a client that has no session. It is never a plain put or delete.
-   * Without a session, the checkers can identify a put or delete only by its contents, and the
-   * generator may produce the same contents twice.
+   * A random write command for a client that has no session. It is never a plain put or delete. The
+   * generator may produce two identical puts or deletes, and without a session the checkers could
+   * not tell them apart.
    */
   randomSessionlessWrite(): KeyChange | StoreChange {
     return this.#generateCommand(SESSIONLESS_WRITE_TYPES);
@@ -86,8 +86,8 @@ export class StoreWorkload {
   }
 
   /**
-   * Generates a command that is either valid or a malformed transaction. The latter tests that
-   * every member's state machine rejects it.
+   * Generates a valid command or, sometimes, a malformed transaction. Malformed transactions test
+   * that every member's state machine rejects them.
    */
   #generateCommand(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
     for (;;) {

@@ -13,7 +13,7 @@ const CHECK_INTERVAL_MS = 100;
  */
 export class CopiedDiskSite extends SimSite {
   readonly random: SeededRandom = this.testbed.random.fork("copies");
-  /** The hosts that run the members. A clone is not one of them. */
+  /** The hosts that run the cluster's real members. Cloned machines are not included. */
   readonly members: SimNode[] = [...this.hosts];
   #addedMachineCount = 0;
 

@@ -112,8 +112,8 @@ export async function revert(site: CopiedDiskSite): Promise<void> {
 /**
  * Reverts a follower's disk in a cluster of three, in a way that no node can detect. Only the
  * leader and that follower have the latest writes, and the leader is unreachable during the revert.
- * The two followers then form a quorum without those writes. When the old leader returns, it must
- * shut down instead of truncating its log, which holds the only copy of them.
+ * The two followers then form a quorum without those writes. The old leader now holds the only copy
+ * of the writes, so when it returns, it must shut down instead of truncating its log.
  */
 export async function revertUnseen(site: CopiedDiskSite): Promise<void> {
   const { random, leadingHost: leader } = site;

@@ -23,7 +23,7 @@ import type { NodeParts } from "../machine/node-settings.ts";
  */
 export type CopyFault = "restart" | "move" | "clone" | "revert" | "revertUnseen" | "drill";
 
-/** What happened in a run, so that a test can tell that it was not trivial. */
+/** What happened in a run. Tests use it to check that the run exercised some faults. */
 export interface CopyReport {
   readonly digest: string;
   readonly faults: readonly CopyFault[];

@@ -11,8 +11,8 @@ function awaitCallback(call: (onDone: () => void) => void): Promise<void> {
 }
 
 /**
- * The added entries start after this index. It is far beyond the few entries in the log of a
- * cluster that has had no writes.
+ * The added entries start after this index. Even a cluster that has had no writes has a few log
+ * entries, so this index is well past those.
  */
 const BASE_INDEX = 1000;
 const TERM = 1000;

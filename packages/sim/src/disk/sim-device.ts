@@ -139,9 +139,9 @@ function deviceLimitedSnapshotStore(store: SnapshotStore, context: DeviceContext
     create: (index, term, onDiscarded) => {
       const file = withDeviceLimits(store.create(index, term), onDiscarded);
       if (index !== data.disk.snapshot.lastIncludedIndex) return file;
-      // This file replaces the current snapshot, at the same index. Normally `persist` clears
-      // `isSnapshotLost` when it switches to a new snapshot. No such switch follows here, so clear
-      // it as soon as the file is complete.
+      // This file rewrites the current snapshot, at the same index. Normally `persist` clears
+      // `isSnapshotLost` when it switches to a new snapshot. A rewrite involves no such switch, so
+      // clear the flag as soon as the file is complete.
       const finish = file.finish.bind(file);
       file.finish = (done, check) =>
         finish(() => {

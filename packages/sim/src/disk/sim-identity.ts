@@ -8,8 +8,8 @@ export function incarnationOf(id: NodeId): string {
 }
 
 /**
- * What a data directory stores besides the log: its incarnation, its boot number (count of process
- * starts), and for each peer the identity of the process that was last allowed to connect.
+ * What a data directory stores besides the log. That is its incarnation, its boot number (count of
+ * process starts), and the identity that each peer presented when it was last allowed to connect.
  */
 export class SimIdentity {
   readonly incarnation: string;

@@ -32,8 +32,9 @@ export class SimSealedData<Data extends VolumeContents> implements SealedData {
   readonly data: Data;
   seal: Seal;
   /**
-   * Waits for a simulated disk sync. Each process of the node installs its own function here. If
-   * that process crashes, its waits never resolve, so its pending reads and writes are abandoned.
+   * Waits for a simulated disk sync. The node replaces this function each time its simulated
+   * process starts. After a crash the old function's promises never resolve, which abandons the
+   * pending reads and writes.
    */
   waitForSync: () => Promise<void> = () => Promise.resolve();
   readonly #volume: { readonly onWritten: () => void; readonly unseal: () => void };

@@ -109,7 +109,7 @@ export class SimSnapshotFiles {
    * Simulates a power cut. Complete files survive. For a partly received file, `tear` chooses how
    * much survives. If it returns null, the file keeps the bytes that were reported as stored.
    */
-  crash(tear: (unstoredBytes: number) => TornWrite | null = () => null): void {
+  crash(tear: (fileBytes: number) => TornWrite | null = () => null): void {
     for (const file of this.#files) {
       if (file.isWhole) continue;
       if (file.totalBytes === null) this.remove(file);
@@ -183,8 +183,8 @@ export interface SimSnapshotStoreOptions {
   /** Schedules the completion of a write. */
   readonly later: ScheduleCompletion;
   /**
-   * Schedules the completion of a read. It is separate because reads still complete on a full disk.
-   * Default: the same as for writes.
+   * Schedules the completion of a read. Reads have their own scheduler because, unlike writes, they
+   * still complete on a full disk. Default: the same as for writes.
    */
   readonly readLater?: ScheduleCompletion;
   /** Called when a transfer resumes from a partly received file. */

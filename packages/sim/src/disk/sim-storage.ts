@@ -31,8 +31,8 @@ export interface CrashableStorage extends Storage {
   /** `full`: a write is waiting for disk space. */
   state(): "ok" | "full";
   /**
-   * The number of process starts, as recorded by a real data directory. If absent, the simulator
-   * counts them.
+   * How often the node has started. Only a storage with a real data directory records this. For
+   * other storages, the simulator counts the starts itself.
    */
   readonly bootNumber?: number;
 }

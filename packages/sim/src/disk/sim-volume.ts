@@ -20,6 +20,7 @@ import { SimSealedData } from "./sim-sealed-data.ts";
 /** The data directory of a member. */
 export class MemberData {
   readonly id: NodeId;
+  /** The initial contents of the directory. */
   readonly plan: DirectoryPlan;
   readonly disk: SimDisk;
   readonly identity: SimIdentity;
@@ -90,7 +91,10 @@ export function forkInvariantChecker(members: readonly MemberData[]): void {
 export interface VolumeObserver {
   /** The checker of the lineage that a new member belongs to. */
   readonly findChecker: (plan: DirectoryPlan) => ClusterChecker;
-  /** Called after each durable write of a node that has no data yet, and before the node can reply. */
+  /**
+   * Called after each durable write by a node that has no member data yet. The call comes before
+   * the node can send a reply.
+   */
   readonly onWritten: () => void;
 }
 
@@ -151,6 +155,7 @@ class SimRestoreStaging implements RestoreStaging {
 
 /** A disk that may be blank, and can be detached from its host and attached again. */
 export class SimVolume implements WaitingDirectory, SealStore {
+  /** What the node keeps across restarts while it waits to create or join a cluster. */
   record: WaitingRecord | null = null;
   member: MemberData | null;
   /** The member's old data while `quorate recover` has set it aside, and otherwise null. */
@@ -181,6 +186,10 @@ export class SimVolume implements WaitingDirectory, SealStore {
     this.#onWritten();
   }
 
+  /**
+   * Freezes the member's data and sets it aside, for `quorate recover`. `seal` is the durable
+   * record of that step.
+   */
   seal(seal: Seal): void {
     const { member } = this;
     if (member === null) return;

@@ -24,8 +24,8 @@ const WAL_FRAME_HEADER_BYTES = 24;
 const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
 /**
- * When a WAL header is corrupted, the probability of choosing the last eligible frame (see
- * {@link detectableCorruptionEnd}). That frame is favoured because damage is hardest to detect when
+ * When corrupting a header in the WAL, the probability of choosing the last frame before
+ * {@link detectableCorruptionEnd}. That frame is favoured because damage is hardest to detect when
  * few frames follow it.
  */
 const LAST_FRAME_HEADER_CHANCE = 0.5;
@@ -80,7 +80,7 @@ export class SqliteDirectory {
     return this.#nodeId;
   }
 
-  /** The folder that currently holds its files. */
+  /** The folder that currently holds the node's files. */
   get folder(): string {
     return this.#currentFolder;
   }
@@ -89,12 +89,12 @@ export class SqliteDirectory {
     return join(this.#currentFolder, DATABASE_FILE);
   }
 
-  /** Whether it was corrupted since it was last opened. */
+  /** Whether the files were corrupted since the database was last opened. */
   get isCorrupted(): boolean {
     return this.#isCorrupted;
   }
 
-  /** Records that it was opened, and that any damage was detected. */
+  /** Records that the database was opened, and that any damage was detected. */
   markOpened(): void {
     this.#isCorrupted = false;
   }
@@ -124,9 +124,9 @@ export class SqliteDirectory {
   }
 
   /**
-   * Corrupts one stored byte, but not in the last transaction of the write-ahead log, where damage
-   * is indistinguishable from a torn write. Usually aims at a log entry or a header, because a
-   * random byte of a small test database would rarely be in either.
+   * Corrupts one stored byte. The last transaction of the write-ahead log is spared, because damage
+   * there is indistinguishable from a torn write. The byte is usually chosen from a Raft log entry
+   * or a header, which a purely random choice would rarely hit in a small test database.
    */
   corrupt(random: SeededRandom): void {
     const tryTargetedCorruption = random.pick([
@@ -168,8 +168,9 @@ export class SqliteDirectory {
   }
 
   /**
-   * Opens and closes the database, which checkpoints the write-ahead log. Otherwise the log would
-   * mask corruption in the main file.
+   * Opens the database, calls `use`, and closes the database, which checkpoints the write-ahead
+   * log. Without a checkpoint, newer pages in the write-ahead log could hide corruption in the main
+   * file.
    */
   #withCheckpoint<Result>(use: (database: Database) => Result): Result {
     const database = new SqliteDatabase(this.databasePath);
@@ -270,10 +271,11 @@ function changedSectors(before: Buffer, after: Buffer): number[] {
 }
 
 /**
- * The WAL offset up to which corruption can be told apart from a torn write; 0 if nowhere. The
- * newest transaction is always excluded. The last frame of the transaction before it is excluded
- * too if its commit field and its salts lie in different sectors. A crash could write only one of
- * those sectors, which would look like corruption.
+ * The WAL offset before which corruption can be told apart from a torn write. 0 if the WAL has no
+ * transaction.
+ * Normally this is the start of the newest transaction. The offset is one frame earlier if the
+ * preceding frame has its commit field and its salts in different sectors. A crash could write only
+ * one of those sectors, which would look the same as corruption.
  */
 function detectableCorruptionEnd(wal: Buffer): number {
   const [last, secondLast] = transactionEnds(wal).toReversed();

@@ -100,8 +100,9 @@ export class SqliteSimStorage implements CrashableStorage {
   /** Which of the upcoming syncs fails. */
   #syncToFail: "none" | "first" | "second" = "none";
   /**
-   * Whether none of the pending writes survives the failing sync. That is so for a background sync,
-   * which no write waits for, and for the sync of a rollback.
+   * Whether all pending writes are lost when the planned sync failure happens. True if the sync is
+   * a background sync (no write waits for it) or part of a rollback. Otherwise the oldest pending
+   * write may survive.
    */
   #failureLosesAllPending = false;
   #hasSyncFailed = false;
@@ -188,8 +189,8 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /**
-   * Simulates a power cut. The oldest unsynced batches survive, as many as the argument says, and
-   * the next one may be torn.
+   * Simulates a power cut. The oldest `survivingBatchCount` unsynced batches survive, and the next
+   * batch may be torn.
    */
   cut(survivingBatchCount: number): void {
     if (this.#hasCrashed) return;
@@ -264,8 +265,8 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /**
-   * Rethrows an exception from a report handler. If thrown inside the storage loop, an invariant
-   * violation would be mistaken for a disk failure.
+   * Rethrows an exception that was caught while a report was being handled. The throw is deferred
+   * until here, because the storage loop would mistake an invariant violation for a disk failure.
    */
   #rethrowReportHandlerError(): void {
     if (this.#reportHandlerError !== null) throw this.#reportHandlerError.error;

@@ -74,9 +74,10 @@ export class CheckedCall {
       return this.#traceError(change.kind, reply);
     }
     const revision = this.#checkHeader(change.kind, reply.header, 0);
-    // An automatic compaction may already have passed the requested revision. The store then
-    // rejects the compact command, but the API still reports success. The ledger tracks what the
-    // store did, so record a refusal.
+    // An automatic compaction may already have gone beyond the requested revision.
+    // (`compactRevision` includes automatic compactions, and `requestedCompaction` does not.) The
+    // store then rejects the compact command, but the API still reports success. The ledger tracks
+    // what the store did, so record a refusal.
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
     if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
       ledger.recordFailure(write, "refused");

@@ -49,6 +49,10 @@ export class SimConnection extends EndSignal implements ClientConnection {
 
   noteLogin(): void {}
 
+  /**
+   * Runs `read`, which reads the store, at once: a simulated connection always has room for the
+   * reply.
+   */
   whenWritable(read: () => void): void {
     read();
   }

@@ -50,8 +50,8 @@ export class SimEtcdClient {
 
   /**
    * Starts sending requests.
-   * @param frontEnds Returns the etcd API server that each node started last, even if that node has
-   * crashed since.
+   * @param frontEnds Returns each node's most recent etcd API server, including those of nodes that
+   * are now down.
    */
   start(frontEnds: () => readonly FrontEnd[]): void {
     const random = this.#random;

@@ -22,6 +22,10 @@ export interface TrackedWrite {
   readonly description: string;
   /** Checks the session fields of the log entry that executes this write. */
   readonly checkLoggedSession: (session: SessionOperation | null) => void;
+  /**
+   * `open` means no reply yet. `inDoubt` means that the call failed, but the write may still take
+   * effect.
+   */
   state: "open" | "acknowledged" | "refused" | "inDoubt";
   /** Its position in the log, once it has been executed. */
   logPosition: number | null;

@@ -18,8 +18,8 @@ export class CompetingRestores {
   readonly #backups: readonly SimBackup[] = BACKUP_NAMES.map((name) => simBackup({ saved: name }));
 
   /**
-   * @param survivor A node that never loses its disk. A restore begins by storing a reservation on
-   * the nodes, so this node's disk always shows whether one has begun.
+   * @param survivor A node that never loses its disk, and so always shows whether a restore has
+   * begun. The first step of a restore stores a record, called a reservation, on the nodes' disks.
    */
   constructor(site: SimSite, survivor: SimNode) {
     this.#site = site;
@@ -60,8 +60,8 @@ export class CompetingRestores {
   }
 
   /**
-   * The index in `#backups` of the backup that was restored, or -1. A cluster's origin id
-   * identifies it uniquely. In a restored cluster, that id ends with the first digits of the
+   * The index in `#backups` of the backup that was restored, or -1. It is found through the
+   * cluster's unique id (`origin`), which after a restore ends with the first digits of the
    * backup's id.
    */
   #restoredIndex(): number {

@@ -14,15 +14,18 @@ import { FaultPhase } from "../machine/testbed.ts";
 const FAULT_PHASE_MS = 30_000;
 
 /**
- * Statistics of one simulated creation of a cluster, so that a test can check that the intended
- * faults occurred.
+ * Statistics of one simulated founding (creation of a cluster), so that a test can check that the
+ * intended faults occurred.
  */
 export interface FoundingReport {
   readonly digest: string;
   /** Disks wiped before the first leader was elected. `lateWipes` counts those wiped afterwards. */
   readonly earlyWipes: number;
   readonly lateWipes: number;
-  /** How many hosts ended up as a replacement member, whose node id has a suffix after a dot. */
+  /**
+   * How many hosts ended up as a replacement member. Such a member's node id has the form
+   * `NAME.SUFFIX`.
+   */
   readonly replacements: number;
   readonly writes: number;
   /** Whether a majority of the disks was lost, and the remaining hosts never elected a leader again. */
@@ -118,9 +121,9 @@ class FoundingFaults {
       this.#phase.after(random.pick([0, 0, random.below(50)]), () => this.#injectFault(target));
     };
     site.onNonMemberWrite = (host) => {
-      // Skip the first write to a blank disk. At that point the node is not a member, and has not
-      // yet promised `init` to join, so `reservations` is empty. If that write triggered a wipe,
-      // the node would repeat the write, which could trigger another wipe, and so on.
+      // Inject no fault after a node's first write to a blank disk. A wipe would make the node
+      // repeat that write, which could trigger another wipe, and so on. At the first write, the
+      // node is not a member, and has no `reservations` (promises to `init` that it will join).
       if (host.volume.member !== null || host.volume.record?.reservations.length !== 0) {
         maybeScheduleFault(host);
       }
@@ -175,8 +178,8 @@ class FoundingFaults {
   }
 
   /**
-   * Whether the host's disk may be wiped now. If it allows a wipe that leaves no majority of intact
-   * disks, it also clears `hasKeptMajority`.
+   * Whether the host's disk may be wiped now. As a side effect, this clears `hasKeptMajority` if
+   * the wipe is allowed and leaves no majority of intact disks.
    */
   #mayWipe(host: SimNode): boolean {
     const site = this.#site;

@@ -33,7 +33,7 @@ const START_WALL_MS = 1.9e12;
 const HOST_DEFAULTS = {
   ...NODE_DEFAULTS,
   autoReplaceMs: SIM_AUTO_REPLACE_MS,
-  // Coarser than the daemon's, because these runs last for simulated minutes.
+  // Ticks are longer than on a real node, because these runs last for simulated minutes.
   tickIntervalMs: 50,
   raft: { ...NODE_DEFAULTS.raft, heartbeatTicks: 2, electionTicks: 10, trailingEntries: 5 },
   // Small enough that most joins need a snapshot.
@@ -66,9 +66,9 @@ export abstract class HostGroup {
   onNonMemberWrite: (host: SimNode) => void = () => undefined;
   readonly #initialCluster: readonly MemberAddress[];
   /**
-   * One invariant checker per cluster, by origin id. A cluster gets its origin id when it is
-   * created, restored or recovered. A cluster created with --bootstrap starts without an origin id,
-   * so its key is undefined.
+   * One invariant checker per cluster, keyed by origin id: the id of the init, restore or recovery
+   * that formed the cluster. A cluster created with --bootstrap starts without an origin id, so its
+   * key is undefined.
    */
   readonly #checkersByOrigin = new Map<string | undefined, ClusterChecker>();
 

@@ -19,9 +19,9 @@ export interface LateVolumeReport {
   readonly lateBoots: number;
   /** Volumes that were mounted while their node was running without data, waiting to join. */
   readonly mountsWhileWaiting: number;
-  /** Volumes that were mounted only after the cluster had replaced the member whose data they hold. */
+  /** Volumes that were mounted too late: their host had already rejoined as a new voter. */
   readonly returnsAfterReplacement: number;
-  /** Volumes that were mounted while their node, running without data, was waiting for an operator. */
+  /** Volumes that were mounted while their node's request to join was on hold for an operator. */
   readonly returnsWhileHeld: number;
 }
 
@@ -89,9 +89,9 @@ class VolumeFaults {
     const random = this.#random;
     const anyHost = (): SimNode => random.pick(site.hosts);
     const mountChance = random.pick([0, 0.15, 0.4]);
-    // A host that boots without its volume joins as a new member, which replaces its old one. To
-    // provoke races, mount a missing volume or crash the leader just as such a member is added or
-    // promoted.
+    // A host that boots without its volume joins as a new member, and replaces the member that the
+    // host ran before. To provoke races, mount a missing volume or crash the leader just as the new
+    // member is added or promoted.
     site.onConfigurationAppended = (leader) => {
       const hostsWithoutVolume = [...this.#unmountedVolumes.keys()];
       if (hostsWithoutVolume.length > 0 && random.chance(mountChance)) {
@@ -176,8 +176,8 @@ class VolumeFaults {
 
   /**
    * Simulates an operator who looks after a host whose volume is mounted. A member that
-   * automatically replaced another is `provisional` until an operator confirms the replacement. The
-   * operator does so with `promote`.
+   * automatically replaced another is `provisional` until an operator confirms the replacement with
+   * `promote`.
    */
   #actAsOperator(host: SimNode): void {
     if (this.#unmountedVolumes.has(host)) return;

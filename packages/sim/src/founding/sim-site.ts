@@ -92,8 +92,8 @@ export class SimSite extends HostGroup {
   }
 
   /**
-   * Plays the operator from now on. A joining node that needs approval logs a `quorate member`
-   * command. This periodically runs those commands.
+   * Acts as the operator from now on. A joining node that needs approval logs a `quorate member`
+   * command for the operator to run. This method periodically runs those commands.
    */
   keepApprovingJoins(): void {
     for (const { lastJoinLog } of this.hosts) {

@@ -46,10 +46,10 @@ export interface SuccessionOptions {
 /**
  * Runs one seeded simulation of disaster recovery. Once or twice, some hosts are restored from a
  * backup or recovered from quorum loss. The other hosts keep their old data, and later return.
- * Each restore or recovery creates a successor cluster that replaces the old one. These successive
- * clusters are called lineages, and each has its own `origin` id. No member may talk to another
- * lineage, and no client may go back to an earlier one. In the end, every old member must have
- * stopped, and every client must use the last lineage.
+ * Each restore or recovery creates a successor cluster that replaces the old cluster. Each cluster
+ * in this series is called a lineage, and has a unique id, its `origin`. Members of different
+ * lineages must not talk to each other, and no client may go back to an earlier lineage. In the
+ * end, every old member must have stopped, and every client must use the last lineage.
  * @throws InvariantViolation
  */
 export async function simulateSuccession(
@@ -111,8 +111,8 @@ class SuccessionRun extends HostGroup {
   async #runDisaster(): Promise<void> {
     const { testbed } = this;
     const random = this.#random;
-    // Let clients refresh their voter lists, which they do every 5 s. They look for a successor
-    // cluster only at those voters.
+    // Give clients time to refresh their lists of voters, which they do every 5 s. When a client
+    // searches for a successor cluster, it contacts only the voters on its list.
     if (this.#successorStartRevisions.length > 0) await testbed.runFor(6000);
     const backup = this.#backUp();
     const hosts = random.shuffle(this.hosts);
@@ -285,7 +285,7 @@ class SuccessionRun extends HostGroup {
     await this.waitForOutcome(this.launch(machine, (caller) => command({ ...caller, ...options })));
   }
 
-  /** No open connection of a member may lead to a member of another lineage. */
+  /** Checks after each Raft step that the node is not connected to a member of another lineage. */
   protected handleStep({ host, servingNode }: SimNode, _before: RaftView, after: RaftView): void {
     const { origin, configuration } = after;
     if (servingNode === null || origin === null) return;

@@ -29,8 +29,8 @@ export function deviceOf({ settings }: SimNode): SimDevice {
 }
 
 /**
- * A three-node cluster on simulated disks, with the server's default limits, and liveness checks
- * for disk fault scenarios.
+ * A test harness for disk faults: a three-node cluster on simulated disks, plus liveness checks.
+ * The nodes use the server's default limits.
  */
 export class DiskFaultHarness {
   readonly testbed: Testbed;

@@ -95,10 +95,9 @@ export class AutoJoin {
   }
 
   /**
-   * Creates the component that answers the requests of `quorate recover`, or returns undefined if
-   * the volume has no sealed data. Sealed data is a log and snapshot that were frozen for a
-   * recovery. It gets the same simulated sync delay as `stage`, the volume's staging area for
-   * restores.
+   * Creates the component that answers the requests of `quorate recover`. Returns undefined unless
+   * the volume has `sealedData`: a log and snapshot that were frozen for a recovery. The volume's
+   * staging area for restores (`stage`) is passed only to reuse its simulated disk sync delay.
    */
   #createSealedNode({ sealedData, stage }: SimVolume): SealedNode | undefined {
     if (sealedData === null) return undefined;

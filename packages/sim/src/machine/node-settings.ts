@@ -38,8 +38,8 @@ import type { PromiseLoop } from "./promise-loop.ts";
 export interface NodeParts {
   readonly createCore?: CreateCore;
   /**
-   * Also run the per-step Raft rule checks on a core from `createCore`. By default they are skipped
-   * for such a core.
+   * Whether each step of a replacement core (`createCore`) is checked against Raft's rules. By
+   * default only the real core is checked.
    */
   readonly judgesSteps?: boolean;
   readonly createStorage?: (context: SimStorageContext) => CrashableStorage;
@@ -93,9 +93,9 @@ interface NodeTuning {
   /** TTL of the sessions that the node opens on behalf of clients. */
   readonly sessionTtlMs: number;
   /**
-   * Limits of the key-value store. The meaning of null depends on the run. If it simulates byte
-   * streams (see `SimWorld.streams`), the default limits apply. Otherwise the store has only the
-   * features of Quorate 0.1.
+   * Limits of the key-value store. In a run that simulates byte streams (see `SimWorld.streams`),
+   * null means the default limits. In any other run, null means a store with only the features of
+   * Quorate 0.1.
    */
   readonly storeLimits: StoreLimits | null;
   /** The speed of this node's clock; 1 is accurate. */

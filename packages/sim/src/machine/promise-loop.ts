@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 /**
- * Captured at module load, because a test replaces the global to prove that simulated code does not
- * use it.
+ * The real `queueMicrotask`. A test replaces the global function to prove that simulated code never
+ * calls it, so this module keeps its own reference.
  */
 const { queueMicrotask } = globalThis;
 

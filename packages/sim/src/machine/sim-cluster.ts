@@ -49,7 +49,7 @@ export interface SimClusterOptions {
   readonly plan: SimulationPlan;
   readonly random: SeededRandom;
   readonly parts: NodeParts;
-  /** Called with each event, as one line; or null. */
+  /** If not null, called with a one-line description of each event. */
   readonly onEvent: ((line: string) => void) | null;
 }
 
@@ -66,6 +66,10 @@ export class SimCluster implements SimWorld {
   readonly locks: LockLedger | null;
   readonly trace: Trace;
   readonly network: SimNetwork;
+  /**
+   * Simulated byte streams between the machines. Null if the run sends whole messages over
+   * `network` instead.
+   */
   readonly streams: SimStreams | null;
   readonly promises: PromiseLoop = new PromiseLoop();
   readonly random: SeededRandom;
@@ -103,7 +107,7 @@ export class SimCluster implements SimWorld {
     this.componentOverrides = parts;
     this.#crashRandom = random.fork("crashes");
     this.#clockRandom = random.fork("clocks");
-    // A storage supplied by a test uses no files.
+    // If a test supplies its own storage, no SQLite files are needed.
     const hasFiles = plan.usesSqlite && parts.createStorage === undefined;
     this.#sqliteFolder = hasFiles ? makeSimulationFolder() : null;
     if (hasFiles) this.coverage.add("sqliteRuns");
@@ -376,8 +380,9 @@ export class SimCluster implements SimWorld {
   }
 
   /**
-   * Corrupts a server's log or its snapshot. A server truncates a corrupt log, and cannot start
-   * with a corrupt snapshot. Does nothing unless the other servers form a quorum without this one.
+   * Corrupts a server's log or its snapshot. At its next start, the server truncates a corrupt log,
+   * but fails on a corrupt snapshot. So this method does nothing unless the other servers form a
+   * quorum on their own.
    */
   #corruptLogOrSnapshot(node: SimNode): void {
     const { disk } = node;

@@ -156,8 +156,8 @@ export class SimNode {
   }
 
   /**
-   * Whether the node is paused with a membership change queued. If so, no server can safely be
-   * wiped or damaged: the queued configuration may need it for a quorum.
+   * Whether the node is paused with a membership change queued. While that is so, no server may be
+   * wiped or damaged, because the new configuration may need that server for a quorum.
    */
   get isPausedWithPendingChange(): boolean {
     return this.isPaused && (this.#runningMember?.pendingChanges ?? 0) > 0;
@@ -169,8 +169,8 @@ export class SimNode {
   }
 
   /**
-   * Deletes this stopped node's data directory. The node is then lost, because peers would detect
-   * and reject an empty directory under its name.
+   * Deletes this stopped node's data directory. The node never starts again, because its peers
+   * would reject a member that returns with an empty directory.
    */
   wipe(): void {
     assert(this.#runningMember === null, `${this.id} is still running`);
@@ -202,7 +202,7 @@ export class SimNode {
     return isForged;
   }
 
-  /** Corrupts one byte of the stopped node's real database. Returns whether it has one. */
+  /** Corrupts one byte of the stopped node's SQLite database. Returns false if it has no database. */
   corruptDatabase(random: SeededRandom): boolean {
     const { directory } = this.settings;
     if (directory === null || this.#startCount === 0) return false;
@@ -356,8 +356,8 @@ export class SimNode {
   }
 
   /**
-   * Proposes a command that may belong to a client session. The node adds its current cluster time
-   * as the timestamp.
+   * Proposes a command that may belong to a client session. The node timestamps the command with
+   * the current cluster time.
    */
   proposeInSession(
     command: KvCommand,
@@ -399,7 +399,10 @@ export class SimNode {
     });
   }
 
-  /** Bytes applied since the snapshot: the only part of the log that a new snapshot could cover. */
+  /**
+   * The total size of the entries applied since the last snapshot. A new snapshot could replace
+   * only those entries.
+   */
   appliedBytesAboveSnapshot(): number {
     if (this.#runningMember === null) return 0;
     const { snapshotIndex, lastApplied } = this.#runningMember.driver.view();
@@ -464,12 +467,12 @@ export class SimNode {
     return true;
   }
 
-  /** Bytes stored so far of the snapshot that it is receiving. */
+  /** The bytes stored so far of the snapshot that the node is receiving. */
   receivedSnapshotBytes(): number {
     return this.#runningMember?.driver.snapshotStatus().receiving?.bytes ?? 0;
   }
 
-  /** Whether it is writing a snapshot. */
+  /** Whether the node is writing a snapshot. */
   get isTakingSnapshot(): boolean {
     return (this.#runningMember?.driver.snapshotStatus().takingIndex ?? null) !== null;
   }
@@ -510,7 +513,7 @@ export class SimNode {
     return { world, settings, bootId, process, clock, random, isAlive, exit: () => this.crash() };
   }
 
-  /** Runs the member, unless its directory is damaged beyond what a start can repair. */
+  /** Runs the member, unless its data directory is too damaged to be repaired at startup. */
   #startMember(boot: BootContext): void {
     try {
       this.#runningMember = new RunningMember(

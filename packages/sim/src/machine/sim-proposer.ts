@@ -12,9 +12,9 @@ import type { RunningMember } from "./running-member.ts";
 type OutcomeCallback = (outcome: ProposalOutcome<KvResult>) => void;
 
 /**
- * Proposes commands for simulated clients that call the node directly, without a connection. Once
- * the store's format supports it, their puts, deletes and transactions are batched into shared log
- * entries, as in a real server.
+ * Proposes commands for simulated clients that call the node directly, without a connection. As in
+ * a real server, several puts, deletes and transactions may share one log entry, provided that the
+ * store's format supports batches.
  */
 export class SimProposer {
   readonly #member: RunningMember;

@@ -21,8 +21,8 @@ export class Testbed implements SimWorld {
   readonly streams: SimStreams;
   readonly random: SeededRandom;
   /**
-   * Replacement components for every node. A test supplies a broken one to prove that the checkers
-   * catch it.
+   * Components that replace the real ones in every node. A test supplies a broken component to
+   * prove that the checkers catch the bug.
    */
   readonly componentOverrides: NodeParts;
 
@@ -65,7 +65,7 @@ export class Testbed implements SimWorld {
     });
   }
 
-  /** Returns whether `isDone` held within `limitMs`. */
+  /** Runs until `isDone` returns true. Returns false if `limitMs` passes first. */
   async runUntil(isDone: () => boolean, limitMs: number): Promise<boolean> {
     const endMs = this.nowMs + limitMs;
     while (!isDone()) {
@@ -88,7 +88,7 @@ export class Testbed implements SimWorld {
 }
 
 /** A fault, and the mean interval at which it is injected. */
-type RepeatedFault = readonly [meanMs: number, strike: () => void];
+type RepeatedFault = readonly [meanMs: number, inject: () => void];
 
 /**
  * The part of a run in which faults are injected. Faults that are still scheduled when it ends are

@@ -78,8 +78,8 @@ export interface NodeFabric {
 }
 
 /**
- * Creates the component through which a leader proposes the cluster's unique id, called its origin.
- * A real leader first checks the members' handshakes, to see that they all support origins.
+ * Creates the component through which a leader proposes the cluster's unique id (`origin`). A real
+ * leader first checks in each member's handshake that the member supports such an id.
  * {@link messageFabric} has no handshakes, so they are faked here.
  */
 function createOriginKeeper(

@@ -8,14 +8,14 @@ import type { Trace } from "../machine/trace.ts";
 export interface NetworkFaults {
   readonly dropChance: number;
   readonly duplicateChance: number;
-  /** A message may overtake earlier ones on its link. */
+  /** The chance that a message is allowed to overtake earlier ones on its link. */
   readonly reorderChance: number;
-  /** Sending a message also redelivers an old one on the same link. */
+  /** The chance that sending a message also redelivers an old message on the same link. */
   readonly replayChance: number;
   readonly delayMinUs: number;
   /** Mean of the exponentially distributed delay that is added to the minimum. */
   readonly delayMeanUs: number;
-  /** A message takes up to `longDelayMaxUs` instead of the normal delay. */
+  /** The chance that a message takes up to `longDelayMaxUs` instead of the normal delay. */
   readonly longDelayChance: number;
   readonly longDelayMaxUs: number;
   /**

@@ -39,7 +39,7 @@ interface ListeningPort {
   readonly sockets: Set<SimSocket>;
 }
 
-/** One direction of a connection, starting at the socket that owns it. */
+/** One direction of a connection: from a socket to its `peer`. */
 interface Pipe {
   readonly from: Host;
   readonly to: Host;
@@ -167,7 +167,10 @@ export class SimStreams implements SocketNetwork {
     host.sockets.clear();
   }
 
-  /** The machine is up. It replies to data for its former connections with a reset. */
+  /**
+   * Powers the machine on. A peer that resends data on a connection from before the outage gets a
+   * reset.
+   */
   bringHostUp(name: string): void {
     const host = this.#getOrAddHost(name);
     host.isPowered = true;
@@ -205,8 +208,8 @@ export class SimStreams implements SocketNetwork {
   }
 
   /**
-   * Buffers the traffic of a machine's open connections until released, even if their peers die.
-   * New connections are not affected.
+   * Buffers the traffic of a machine's open connections until each one's `release` is called. A
+   * held connection looks open even if its peer dies. New connections are not affected.
    */
   holdConnections(name: string): HeldConnection[] {
     return [...this.#getOrAddHost(name).sockets].flatMap((socket) => {
@@ -468,7 +471,10 @@ export class SimStreams implements SocketNetwork {
     return Math.ceil(latencyUs / arrivalGridUs) * arrivalGridUs;
   }
 
-  /** An address may name a host in more than one way: `n1` and `n1.other` are the same. */
+  /**
+   * Looks up a host by the part of `address` before the first dot, so `n1.other` is an alias of
+   * `n1`.
+   */
   #getOrAddHost(address: string): Host {
     const [name = address] = address.split(".");
     const known = this.#hosts.get(name);

@@ -8,10 +8,7 @@ export const KEYS: readonly string[] = ["a", "b", "c", "d", "e"];
  */
 const PROBE_KEYS = KEYS.flatMap((key) => [key, `${key}~`]);
 
-/**
- * A key range. If `to` is empty, it is the single key `from`. If `to` is a zero byte, it has no
- * upper bound.
- */
+/** A key range. An empty `to` selects the single key `from`. A `to` of "\0" means no upper bound. */
 export interface KeySpan {
   readonly from: string;
   readonly to: string;

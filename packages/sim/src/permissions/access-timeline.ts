@@ -8,7 +8,7 @@ export interface AccessAttempt {
   readonly sender: string;
   readonly principal: Principal;
   readonly requiredAccess: RequiredAccess;
-  /** The value of {@link AccessTimeline.currentPeriodIndex} when the request was sent. */
+  /** The index of the {@link PermissionPeriod} that was current when the request was sent. */
   readonly sentInPeriod: number;
 }
 
@@ -58,8 +58,8 @@ export class AccessTimeline {
   }
 
   /**
-   * A watcher may receive a change from before its permission was granted, but none from after it
-   * was revoked.
+   * Checks that a watcher was allowed to receive the event at `revision`. Events from before the
+   * permission was granted are allowed. Events from after the permission was revoked are not.
    */
   checkWatchEvent(attempt: AccessAttempt, revision: number): void {
     const periods = this.#periods.filter(({ toRevision }) => revision <= toRevision);

@@ -96,8 +96,9 @@ export class AuthorizationChecker {
   }
 
   /**
-   * Whether the store must authorize the command now. A retry gets the cached result of its first
-   * attempt, and a command in an expired session is not executed.
+   * Whether the store must authorize the command now. It need not for a retry, which gets the
+   * cached result of the first attempt. Nor need it for a command in an expired session, which is
+   * not executed.
    */
   #needsAuthorization({ session }: LoggedCommand, { kind }: KvResult): boolean {
     const serial = session === null ? null : `${session.sessionId}/${session.serial}`;

@@ -95,9 +95,9 @@ export class SimAccessUser {
       timeline.checkDenial(attempt, message);
     } else if (code === "unauthenticated") {
       coverage.add("credentialsDenied");
-      // A request can share a connection attempt or a session with an earlier request, and fail
-      // with its error. So accept the error if the credential was invalid at any time since this
-      // client started.
+      // Requests can share a connection attempt or a session, so this error may date from an
+      // earlier request. It is therefore justified if the credential was invalid at any time since
+      // this client started.
       timeline.checkDenial(
         { ...attempt, requiredAccess: { reads: [], writes: [] }, sentInPeriod: this.#startPeriod },
         message,

@@ -62,9 +62,9 @@ export class RecoveryChecks {
   }
 
   /**
-   * Records a survivor's old data, and checks its new data once that is written. `sealedData` is
-   * the old data, which the recovery has frozen. Call after each durable write of a node that is
-   * not currently a member.
+   * Records a survivor's old data (`sealedData`, which the recovery has frozen), and checks the
+   * survivor's new data once that is written. Call after each durable write by a node that is not
+   * currently a member.
    */
   onWritten({ sealedData, record, member }: SimVolume): void {
     if (sealedData !== null && record !== null) {

@@ -101,6 +101,10 @@ export class RecoveryHostGroup extends HostGroup {
     super.handleWrite(host);
   }
 
+  /**
+   * Checks each leader after a Raft step. `origin` identifies its cluster and that cluster's
+   * initial members.
+   */
   protected handleStep(_host: SimNode, _before: RaftView, { role, origin }: RaftView): void {
     if (role === "leader" && origin !== null) this.checks.onLeader(origin);
   }

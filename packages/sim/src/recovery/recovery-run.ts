@@ -13,6 +13,7 @@ const FAULT_PHASE_MAX_MS = 20_000;
 
 /** Statistics of a run, so that a test can check that the intended situations occurred. */
 export interface RecoveryReport {
+  /** A hash of the run's event trace. */
   readonly digest: string;
   /** Recoveries that kept log entries beyond the known commit index. */
   readonly keptTails: number;
@@ -22,7 +23,9 @@ export interface RecoveryReport {
   readonly aimedCrashes: number;
   /** `quorate recover` commands that were killed while they applied their plan. */
   readonly killedCommands: number;
+  /** How many nodes returned to the original cluster because a recovery was cancelled. */
   readonly cancelled: number;
+  /** The number of keys that were checked to be present at the end. */
   readonly keys: number;
   /**
    * Whether the lost members returned in time, so that the original cluster continued without a
@@ -215,8 +218,8 @@ async function replaceStaleHosts(site: RecoveryHostGroup, leader: SimNode): Prom
 }
 
 /**
- * The origin id in a host's data. It changes with each recovery, so it tells the old cluster from
- * the new one.
+ * The id of the cluster that a host's data belongs to (its "origin"). A recovery assigns a new id,
+ * so the old cluster and the recovered cluster can be told apart.
  */
 function originOf({ volume }: SimNode): string {
   return volume.member?.plan.configuration.origin?.id ?? "";

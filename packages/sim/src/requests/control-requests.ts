@@ -14,8 +14,9 @@ import { drawList, pickWeighted } from "./complete.ts";
 import type { StoreRequestType } from "./store-requests.ts";
 
 /**
- * Defined by exclusion, so that a new request type fails to compile until it has a generator in
- * `CONTROL_REQUEST_GENERATORS` or `STORE_REQUEST_GENERATORS`.
+ * Every request type that is not a store request. A new request type is included automatically, so
+ * compilation fails until it has a generator in `CONTROL_REQUEST_GENERATORS` or
+ * `STORE_REQUEST_GENERATORS`.
  */
 export type ControlRequestType = Exclude<RequestType, StoreRequestType>;
 
@@ -94,7 +95,7 @@ export const CONTROL_REQUEST_GENERATORS: {
     fault: randomlyNull(random, drawFault(random)),
     ttlMs: drawWholeNumber(random),
   }),
-  /** Founds, that is bootstraps, a new cluster. `founders` are its initial members. */
+  /** Bootstraps a new cluster; the name is the verb "to found". `founders` are the initial members. */
   Found: (random) => ({
     step: pickWeighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
     ballot: 1 + drawWholeNumber(random),

@@ -32,7 +32,7 @@ const RETRY_CANDIDATES_MAX = 16;
 /**
  * Generates random client requests, covering every request type and option. The output is
  * deterministic, given the same random source, store and replies. All requests can be encoded, most
- * are valid, and some just exceed a limit.
+ * are valid, and some are slightly over a limit.
  */
 export class RequestGenerator {
   readonly #random: SeededRandom;

@@ -15,7 +15,7 @@ export interface StoreView {
   recordOf(key: Uint8Array): Omit<KeyRecord, "key"> | null;
 }
 
-/** Size limits. The generator produces values exactly at each limit, and one above it. */
+/** Size limits. For each limit, the generator produces the sizes `limit` and `limit + 1`. */
 export interface RequestLimits {
   readonly keyBytes: number;
   readonly valueBytes: number;
@@ -35,8 +35,8 @@ export const NODE_LIMITS: RequestLimits = {
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ZERO_BYTE_KEY = Uint8Array.of(0);
 /**
- * A revision that no store reaches. It is worth testing, because the etcd API layer substitutes it
- * for negative revisions and negative comparison operands.
+ * A revision that no store reaches. It is worth testing, because the etcd API layer converts
+ * negative revisions and negative comparison operands to this value.
  */
 const UNREACHABLE_REVISION = Number.MAX_SAFE_INTEGER;
 /**

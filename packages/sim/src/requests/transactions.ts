@@ -64,9 +64,10 @@ export function drawConditionalWrite(fields: FieldGenerator): Transaction {
 }
 
 /**
- * Generates a guarded write, which is a compare-and-swap on one key. The log has a compact encoding
- * for such writes. This picks that encoding's flag bits at random, and expands the result into a
- * transaction. Returns null if the flags are inconsistent with the other fields.
+ * Generates a guarded write, which is a compare-and-swap on one key. The log stores such a write in
+ * a compact form, in which flag bits describe the transaction's shape. This function picks random
+ * flags, and expands the compact form into a transaction. Returns null if the flags are
+ * inconsistent with the other fields.
  */
 function drawGuardedWrite(fields: FieldGenerator): Transaction | null {
   const { random } = fields;
@@ -159,8 +160,8 @@ function drawPut(fields: FieldGenerator): PutOperation {
 }
 
 /**
- * Generates a comparison. Its operand is usually taken from the key's current record, so that it
- * often holds.
+ * Generates a comparison. The operand is usually taken from the key's current record, so that the
+ * comparison is often true.
  */
 function drawCompare(fields: FieldGenerator): Compare {
   const { random } = fields;

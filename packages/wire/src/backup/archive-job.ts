@@ -55,15 +55,19 @@ export interface ArchiveProblem {
   readonly name: string;
   /** Describes the problem, as a clause that does not repeat `name`. */
   readonly what: string;
-  /** The full backup's log index, or the index of the last entry replayed before the bad segment. */
+  /**
+   * For a full backup, its log index. For a segment, the index of the last entry replayed before
+   * that segment.
+   */
   readonly index: LogIndex;
   /** True if these entries were never archived, as opposed to lost or damaged afterwards. */
   readonly isGap?: boolean;
 }
 
 /**
- * How far the cluster got after the backup being restored, according to the archive. The restored
- * cluster must start above `revision`, and supersede the lineages listed in `origins`.
+ * The latest point that the archived cluster reached, which may be later than the state being
+ * restored. The restored cluster must start at a revision above `revision`, and supersede the
+ * lineages listed in `origins`.
  */
 export interface LaterLineage extends ArchivePoint {
   /** The ids of the lineages that came after the backup's own, newest first. */
@@ -95,8 +99,8 @@ export type ArchiveRefusal =
       /** `ambiguous`: several lineages contain the requested point. `outside`: none does. */
       readonly kind: "ambiguous" | "outside";
       /**
-       * Each lineage's span, derived from the object listing. It is null if the lineage has no full
-       * backup.
+       * For each lineage, its first and last point, judging by the list of its objects. `span` is
+       * null if the lineage has no full backup.
        */
       readonly histories: readonly { readonly folder: string; readonly span: ArchiveSpan | null }[];
     }
@@ -116,9 +120,12 @@ export type ArchiveRefusal =
   | {
       readonly kind: "broken";
       readonly problems: readonly ArchiveProblem[];
-      /** The newest point before the goal that a replay has reached. */
+      /** The newest point that replaying the log could reach on the way to the goal. */
       readonly newest: (ArchivePoint & { readonly folder: string }) | null;
-      /** Set if the goal is in a gap and nothing is damaged: the first restorable point after it. */
+      /**
+       * The first restorable point after the goal. Set only if the goal lies among entries that
+       * were never archived, and nothing is damaged.
+       */
       readonly afterGap?: ArchivePoint;
     };
 

@@ -20,16 +20,16 @@ const VERSION = 1;
 const HASH_BYTES = 32;
 
 /**
- * The header of a segment or of the archive's `head` object. The head records how far archiving has
- * got. Its `index` is the last archived entry, and its `timeMs` is the last time at which the
- * cluster was known to have no later change.
+ * The header of a segment or of the archive's `head` object, which records the progress of
+ * archiving. In a head, `index` is the last archived entry, and `timeMs` is the latest time at
+ * which the archive was known to be up to date.
  */
 export interface SegmentHeader extends t.Of<typeof HEADER_SCHEMA> {}
 const HEADER_SCHEMA = t.map("segment header", {
   clusterId: t.identifier,
   /**
-   * The name of the archive folder for this history of the cluster. Each init, restore or recovery
-   * begins a new history.
+   * The name of the archive folder that holds this history. A history is one unbroken Raft log:
+   * each init, restore or recovery of the cluster begins a new history.
    */
   history: t.identifier,
   /** The ids of the earlier histories that this one replaced through restores, newest first. */
@@ -40,17 +40,17 @@ const HEADER_SCHEMA = t.map("segment header", {
   revision: t.integer,
   timeMs: t.integer,
   /**
-   * The last log index that was archived before this object, or 0. It distinguishes entries that
-   * were never archived from segments that were lost.
+   * The last log index that was archived before this object, or 0. If the archive has a gap, this
+   * tells whether the missing entries were never archived or their segment was lost.
    */
   previousIndex: t.integer,
   // `groupStamps` and `isLeaderTime` are absent if the archiver or the nodes ran version 0.3.0.
   /**
-   * Only in a segment. Consecutive segments are stored together in a folder, called a group. This
-   * is the range of the command timestamps from the group's first entry up to `index`.
+   * The earliest and latest command timestamps in this segment's group, up to `index`. A group is a
+   * folder of consecutive segments. Absent in a head.
    */
   groupStamps: t.optional<StampRange>(STAMP_RANGE),
-  /** In a head: `timeMs` is from the leader's clock. */
+  /** True if `timeMs` is from the leader's clock instead of the archiver's. Set only in a head. */
   isLeaderTime: t.optional(t.boolean),
   /**
    * Only in a segment: the cluster's epoch when the archiver read the last entry. An epoch is one
@@ -78,7 +78,7 @@ export function joinStamps(left: StampRange | null, right: StampRange | null): S
   };
 }
 
-/** Without `entries`, the result is a head. */
+/** Encodes a segment or, if there are no `entries`, the `head` object. */
 export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[] = []): Buffer {
   const json = Buffer.from(JSON.stringify(HEADER_SCHEMA.decode(header, "header")));
   const preamble = Buffer.alloc(PREAMBLE_BYTES);
@@ -91,8 +91,7 @@ export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[
 }
 
 /**
- * Verifies a segment or a head. The entries' data are views of `data`.
- *
+ * Decodes and verifies a segment or a head. The returned entries share memory with `data`.
  * @throws {BackupError}
  */
 export function decodeSegment(data: Uint8Array): Segment {

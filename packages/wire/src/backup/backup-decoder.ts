@@ -18,8 +18,8 @@ import {
 import { fileKindOf } from "./file-kind.ts";
 
 /**
- * Verifies a backup that arrives in chunks, without I/O and in bounded memory. Nothing that it
- * yields can be trusted until {@link finish} has returned.
+ * Verifies a backup that arrives in chunks, without I/O and in bounded memory. The decoded header
+ * and content must not be trusted until {@link finish} has verified the checksum.
  */
 export class BackupDecoder {
   readonly #onContent: (chunk: Uint8Array) => void;
@@ -128,7 +128,10 @@ export class BackupDecoder {
   }
 }
 
-/** Whether the shorter of the two is a prefix of the other. */
+/**
+ * Whether `bytes` begins with `magic`. If `bytes` is shorter than `magic`, only the bytes present
+ * are compared.
+ */
 function matchesMagic(bytes: Buffer, magic: Buffer): boolean {
   return bytes.subarray(0, magic.length).equals(magic.subarray(0, bytes.length));
 }

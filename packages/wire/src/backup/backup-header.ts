@@ -5,8 +5,8 @@ export interface BackupHeader extends t.Of<typeof HEADER> {}
 const HEADER = t.map("backup header", {
   clusterId: t.identifier,
   /**
-   * The saved cluster's origin: an id that is new after each init, restore or recovery. Null if the
-   * cluster had none yet.
+   * The id of the cluster's history. Each init, restore or recovery creates a new origin. Null if
+   * the cluster had none yet.
    */
   origin: t.nullable(t.identifier),
   /** The origins of the earlier clusters that this one replaced through restores, newest first. */

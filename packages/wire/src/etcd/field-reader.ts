@@ -42,8 +42,8 @@ export class FieldReader {
   }
 
   /**
-   * Reads the next tag, and returns the field of the message `type` that it names, or undefined if
-   * that field is unknown.
+   * Reads the next tag, and looks up its field number in `type`. Returns undefined for an unknown
+   * field.
    */
   field<Field extends WireField>(type: WireMessage<Field>): Field | undefined {
     const tag = this.int32();
@@ -127,7 +127,7 @@ export class FieldReader {
     throw new Error("proto: integer overflow");
   }
 
-  /** Clamped to the safe integers. */
+  /** Reads a 64-bit varint, and clamps it to the range of safe integers. */
   int64(): number {
     const low = this.int32() >>> 0;
     if (this.#highBits === 0) return low;
@@ -135,14 +135,14 @@ export class FieldReader {
     return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
   }
 
-  /** A bigint if it is not a safe integer. */
+  /** Reads a 64-bit varint. Returns a bigint if the value is not a safe integer. */
   exactInt64(): number | bigint {
     const low = this.int32() >>> 0;
     const value = this.#highBits * 2 ** 32 + low;
     return Number.isSafeInteger(value) ? value : (BigInt(this.#highBits) << 32n) + BigInt(low);
   }
 
-  /** All 64 bits in hexadecimal, or null for 0. */
+  /** Reads a 64-bit varint as a hexadecimal id. Returns null for 0. */
   hexId(): string | null {
     const low = this.int32() >>> 0;
     if (this.#highBits === 0) return low === 0 ? null : low.toString(16);

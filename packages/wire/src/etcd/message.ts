@@ -107,8 +107,8 @@ const SCALAR_ZERO_VALUES: Readonly<Record<ScalarType, unknown>> = {
 };
 
 // Maximum protobuf nesting depth. Each nested transaction adds two levels, so protobufjs's default
-// of 100 would reject valid transactions. The JSON gateway accepts 512 levels, and a reply is only
-// a few levels deeper than its request.
+// of 100 would reject valid transactions. The JSON gateway accepts requests with up to 512 levels.
+// The extra 8 are for replies, which are nested slightly deeper than their requests.
 const DEPTH_MAX = 520;
 protobuf.util.recursionLimit = DEPTH_MAX;
 
@@ -132,7 +132,10 @@ class IdAwareWriter extends protobuf.BufferWriter {
 
 const typeRegistry = new protobuf.Root();
 
-/** A protobuf message. A decoded one has every field, and its bytes are views of the input. */
+/**
+ * The definition of a protobuf message type, with its encoder and decoder. Decoding fills in every
+ * field. Decoded `bytes` fields share memory with the input.
+ */
 export class Message<T> {
   readonly name: string;
   readonly #declarations: Readonly<Record<string, FieldDeclaration>>;
@@ -190,8 +193,9 @@ export class Message<T> {
   }
 
   /**
-   * Creates an empty message with generated code, because copying {@link zero} would take longer
-   * than decoding a small message.
+   * Creates a new message whose fields all have their zero value. It uses a generated function that
+   * returns an object literal, because a generic copy of {@link zero} would take longer than
+   * decoding a small message.
    */
   #createEmptyMessage(): unknown {
     this.#emptyMessageFactory ??= protobuf.util.codegen(["z"])(

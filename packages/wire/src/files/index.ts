@@ -4,7 +4,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { dirname } from "node:path";
 
 interface SyncOptions {
-  /** Error codes of the sync to ignore, for file systems that cannot sync a folder. */
+  /** Error codes that are ignored if `fsync` fails. Some file systems cannot sync a folder. */
   readonly ignore?: readonly string[];
 }
 

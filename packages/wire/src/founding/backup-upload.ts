@@ -21,16 +21,16 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
   /**
-   * How far the cluster got after the backed-up state: the last archived revision, and the ids of
-   * later lineages. A lineage is a cluster history begun by an init, restore or recovery. Only a
-   * backup built from a continuous backup archive has this field. It is not stored in the backup
-   * file, because the file's hash is its id and must not change as the archive grows.
+   * Set only for a backup that was built from a continuous backup archive. It says what the archive
+   * holds beyond this backup: its last revision, and the ids of later lineages. A lineage is a
+   * cluster history begun by an init, restore or recovery. This is not stored in the backup file,
+   * because the file's hash is its id and must not change as the archive grows.
    */
   readonly later?: LaterLineage;
   /**
-   * Whether the user asked for an archive's newest state, rather than a specific point. A restored
-   * cluster continues to write to the archive. So if the restore is repeated, the newest state may
-   * come from the target cluster itself.
+   * Whether the user asked for an archive's newest state, rather than a specific point. This
+   * matters if the restore command is repeated. The restored cluster writes to the same archive, so
+   * by then the newest state may be that cluster's own.
    */
   readonly isNewest?: boolean;
   /** Returns 1 to `length` bytes, which the caller may keep. */

@@ -34,10 +34,10 @@ export interface InitResult {
 
 /**
  * Creates a cluster from nodes that have no data, unless a cluster exists, and waits until it can
- * serve. Creating a cluster is called founding, so a step of kind "found" means "create the cluster
- * now" (docs/internals/decisions/0029-founding-is-an-act.md). The nodes are first reserved for the
- * new cluster, and then told to create it. All progress is stored on the nodes, so a call may be
- * interrupted at any point, and several calls may run at once.
+ * serve. The nodes are first reserved for the new cluster, and then told to create it. All progress
+ * is stored on the nodes, so a call may be interrupted at any point, and several calls may run at
+ * once. In the code, "found" is the verb "to found", meaning to create a cluster
+ * (docs/internals/decisions/0029-founding-is-an-act.md).
  * @throws InitError
  */
 export async function initCluster(options: InitOptions): Promise<InitResult> {

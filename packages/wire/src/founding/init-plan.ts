@@ -24,7 +24,7 @@ export interface Survey {
  * - `mismatch`: the nodes do not belong together.
  * - `restoring`: the nodes are reserved for a different restore.
  * - `hasData`: a backup cannot be restored, because the cluster has data.
- * - `hasHistory`: the running cluster is already the newest one in the archive.
+ * - `hasHistory`: the backup is an archive's newest state, and comes from the running cluster.
  * - `unusable`: a node cannot restore this backup.
  */
 export interface InitFailure {

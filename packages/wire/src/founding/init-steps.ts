@@ -57,9 +57,9 @@ export function timeoutFailure(
 }
 
 /**
- * Checks that a new cluster is ready to add users. A leader with the `secure` setting enforces
- * authentication from its start, but can add users only once it has committed the entry that
- * enables authentication. Returns a failure until then.
+ * Checks that a new cluster is ready to add users. With the `secure` setting, the leader demands
+ * authentication as soon as it starts. But users can be added only after the log entry that enables
+ * authentication is committed. Until then, this function returns a failure.
  */
 export async function checkAuthCommitted(
   caller: NodeCaller,
@@ -115,9 +115,10 @@ export async function queryAllStatuses(
 }
 
 /**
- * Sends one step of `quorate init` to every initial member, in a `Found` request, as in "found a
- * cluster". With `reserve`, a node promises to create the cluster only with these members. With
- * `create`, it does so. Returns null if all accept.
+ * Sends one step of `quorate init` to every initial member. The request is named `Found` because it
+ * founds (creates) a cluster. In the `reserve` step, a node promises to form a cluster only with
+ * these members. In the `create` step, the node creates that cluster. Returns null if all nodes
+ * accept.
  */
 export async function sendInitStep(
   caller: NodeCaller,

@@ -19,7 +19,7 @@ import { originOf } from "./planned-origin.ts";
 import { firstRevision, nextRestoreStep } from "./restore-plan.ts";
 
 export interface RestoreOptions extends InitOptions {
-  /** See `openBackup`. */
+  /** The backup to restore, as returned by `openBackup`. */
   readonly backup: UploadSource;
   /** The current time in ms since 1970. The restored cluster's first revision is derived from it. */
   readonly wallMs: number;
@@ -93,8 +93,8 @@ class Restore {
       const survey = await queryAllStatuses(this.#nodeCaller, { ...this.#options, members });
       const step = nextRestoreStep(survey, { ...goal, hasReservedNodes: this.#hasReservedNodes });
       if (step.kind === "fail") throw new InitError(step);
-      // A `found` step creates the cluster. Remember its initial members, because the endpoint that
-      // reported them may go down before the cluster is ready.
+      // A `found` step (as in "founding") creates the cluster. Remember the initial members,
+      // because the endpoint that reported them may go down before the cluster is ready.
       if (step.kind === "found") members ??= survey.members ?? undefined;
       let failure: InitFailure | null;
       if (step.kind === "done") {
@@ -132,8 +132,8 @@ class Restore {
     // node then reports the new cluster's unique id, its `origin`. The other nodes see the id, and
     // create their directories too.
     await sendInitStep(caller, survey, "create", reservation);
-    // Nodes report no progress while they load the restored state. Allow as much extra time as
-    // preparing it took, since loading is quicker.
+    // Nodes report no progress while they load the restored state. Extend the deadline by the time
+    // that the steps above took, which is longer than loading takes.
     if (this.#createdCluster === null) this.#extendDeadline(stack.nowMs() - beganMs);
     this.#createdCluster = { origin: originOf(reservation), revision: restore.revision, stateHash };
     return null;

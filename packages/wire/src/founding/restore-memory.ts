@@ -8,10 +8,11 @@ const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
 const BYTES_PER_KEY = 64;
 /**
- * The node's own memory while a user's state machine (an application) loads its part of the backup.
- * The estimate adds that part twice: once as saved bytes, and once as rebuilt state. The node is
- * idle then, and needs under 96 MiB. Do not raise the margin: application states of about 100 MiB,
- * which release 0.4 can restore, would be rejected.
+ * The memory allowed for the node itself while an application (a user's state machine) loads its
+ * state from the backup. The node is idle then, and needs under 96 MiB. On top of this, the
+ * estimate counts the application's state twice: as saved bytes, and as rebuilt state.
+ * Do not raise this constant. Release 0.4 can restore application states of about 100 MiB, and a
+ * higher value would reject them.
  */
 const IDLE_BYTES = 128 * MIB;
 

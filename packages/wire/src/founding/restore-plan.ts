@@ -16,14 +16,19 @@ import { isRestoredFrom } from "./planned-origin.ts";
 import { refuseForMemory } from "./restore-memory.ts";
 
 /**
- * How old an interrupted restore may be and still be resumed: ten minutes. The age is measured in
- * revisions, because a restored store's first revision is the time in microseconds (see
- * {@link firstRevision}). Resuming reuses that first revision. If it were older, another restore
- * might have issued higher revisions in the meantime.
+ * An interrupted restore can be resumed for ten minutes. This window is expressed in revisions,
+ * because a restored store's first revision is the time in microseconds (see
+ * {@link firstRevision}). A resumed restore keeps the first revision that it chose originally.
+ * After a longer wait, another restore might already have issued higher revisions.
  */
 const RESUME_WINDOW_REVISIONS = 10 * 60 * 1e6;
 
 export interface RestoreGoal {
+  /**
+   * The backup to restore. Two fields apply only to a backup from an archive (a continuous backup).
+   * `later` tells how far the cluster got after the backed-up state. `isNewest` is true if the user
+   * asked for the archive's newest state.
+   */
   readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later" | "isNewest">;
   /** The restored store's first revision, unless an interrupted restore is resumed. */
   readonly revision: number;
@@ -44,8 +49,9 @@ export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number
 }
 
 /**
- * Decides what a restore does next. The step `found` means "create the cluster". It is returned
- * only if all initial members, called founders, are reachable and have no data.
+ * Decides what a restore does next. A step of kind `found` (as in "founding") tells the caller to
+ * create the cluster. That step is returned only if all initial members, called founders, are
+ * reachable and have no data.
  */
 export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   const { id, header, isNewest } = goal.backup;
@@ -108,8 +114,8 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
     ({ status }) => status.clusterId === header.clusterId,
   );
   // `unrecordedSinceMs` is the time after which changes to users and permissions may be missing
-  // from the backup. Send it only if every founder supports it (0.2 does not), because all must
-  // derive the same initial state.
+  // from the backup. All founders must derive the same initial state, so send this field only if
+  // all of them support it. Release 0.2 does not.
   const allSupportUnrecordedSince = nodes.every(
     (node) => waitingStatus(node)?.acceptsUnrecorded === true,
   );

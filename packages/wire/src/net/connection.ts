@@ -29,9 +29,11 @@ const UNSOLICITED_PONG_INTERVAL_MS = 500;
 const UNSOLICITED_PONG = { type: "Pong", nonce: 0 } as const;
 
 /**
- * The limit on the backlog, as a multiple of `readPauseBytes`. The backlog is the data that the
- * pacer holds back so that urgent messages can overtake it. The frame being sent does not count.
- * Above the limit, the backlog moves to the socket's queue, whose size limits then apply.
+ * The limit on the backlog, as a multiple of `readPauseBytes`. The {@link Pacer} feeds large
+ * messages to the socket gradually, so that urgent ones can overtake them. The data that it holds
+ * back is the backlog.
+ * The frame being sent does not count towards the limit. Above the limit, the backlog moves to the
+ * socket's queue, whose size limits then apply.
  */
 const BACKLOG_MAX_FACTOR = 4;
 
@@ -84,7 +86,7 @@ export class Connection {
   #toleratedSilenceMs = 0;
   #isPausedByOwner = false;
   #isPausedByQueue = false;
-  /** Runs while the owner has paused reading. */
+  /** Sends unsolicited Pongs between {@link pauseReading} and {@link resumeReading}. */
   #pongTimer: StackTimer | null = null;
   #injectedLoss = { sending: false, receiving: false };
   /** Nonce of the latest Ping left unanswered because fault injection dropped the Ping or its Pong. */
@@ -335,7 +337,10 @@ export class Connection {
     this.#socket.end(null);
   }
 
-  /** Also calls `fn` when the connection has closed. Call it while the connection is open. */
+  /**
+   * Adds a listener that is called once the connection has closed. The connection must still be
+   * open.
+   */
   onceClosed(fn: () => void): void {
     this.#socket.stream.once("close", fn);
   }

@@ -49,7 +49,7 @@ export interface DialOptions {
   readonly security?: TlsSetup | undefined;
   /** Called with the connection before `connected` is fulfilled. */
   readonly onConnected?: ((connection: Connection) => void) | undefined;
-  /** Default: the operating system's. */
+  /** The sockets and timers to use. Default: the operating system's. */
   readonly stack?: NetworkStack;
 }
 
@@ -249,8 +249,8 @@ function readHello(
 
 /**
  * Checks the server's certificate, first during the TLS handshake (`reply` is null) and again
- * against the server's hello. The first check accepts any node of the cluster. If the wrong node
- * was reached, it can thus still reply, and the error can name it.
+ * against the server's hello. The first check accepts any node of the cluster. That lets a wrong
+ * node reply to the hello, so that the error can say which node was reached.
  */
 function checkServerCertificate(
   certificate: RemoteCertificate | undefined,

@@ -2,13 +2,13 @@
  * A queue of jobs that are deferred to a later iteration of the event loop. A job can have an
  * owner, such as a connection. Owners take turns, one job each, so a flood of jobs from one owner
  * cannot starve the others. Each owner's jobs stay in order.
- * Jobs run in rounds, one per scheduled callback. The queue's user decides how many jobs run in a
- * round, because different users limit different resources.
+ * Jobs run in batches called rounds. The `round` callback decides how many jobs each round runs,
+ * because the resource to limit differs from queue to queue.
  */
 export class FairQueue<Job extends object> {
   /**
-   * Each owner's jobs, in round-robin order. No set is empty. A job without an owner is stored as a
-   * key with the value null.
+   * Maps each owner to its jobs, which are never an empty set. Owners are in round-robin order. A
+   * job without an owner is itself the key, with the value null.
    */
   readonly #jobsByOwner = new Map<unknown, Set<Job> | null>();
   readonly #clock: { soon(fn: () => void): unknown };

@@ -11,9 +11,9 @@ import { OutgoingFrames, ownedFrame } from "./flow/outgoing-frames.ts";
 export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
 
 /**
- * A large backlog is written in chunks of this size, so that even a slow reader causes drain
- * events. The connection's keep-alive check takes those events as signs of progress. A reader
- * counts as stalled if it consumes less than one chunk within the keep-alive timeout, `silenceMs`.
+ * A large backlog is written in chunks of this size, so that drain events occur even if the other
+ * side reads slowly. The connection's keep-alive check takes those events as signs of progress. The
+ * other side counts as stalled if it reads less than one chunk per keep-alive timeout.
  */
 const CHUNK_BYTES: number = 256 * 1024;
 
@@ -40,7 +40,10 @@ const COALESCED_FLUSH_BYTES: number = 8 * 1024;
 /** How long a half-closed socket waits for the other side to close. */
 const LINGER_MS = 1000;
 
-/** Callbacks of a {@link FramedSocket}. Only `redeliver` and `resumeFrames` call them synchronously. */
+/**
+ * Callbacks of a {@link FramedSocket}. They run on socket events. The only methods that call them
+ * before returning are `redeliver` and `resumeFrames`.
+ */
 export interface FramedSocketHandlers {
   /** Receives a frame's body. Throwing a DecodeError signals a protocol violation. */
   onBody(body: Uint8Array): void;
@@ -133,10 +136,10 @@ export class FramedSocket {
   }
 
   /**
-   * Whether the socket applies backpressure; if so, `onDrain` will follow. If this is false after a
-   * {@link flush}, do not wait for `onDrain`, because any bytes that are still queued are sent
-   * without a further call. They can be up to 72 KiB: the socket's own buffer plus
-   * {@link COALESCED_FLUSH_BYTES}.
+   * Whether the socket applies backpressure; if so, `onDrain` will follow. If `isFull` is false
+   * after a {@link flush}, do not wait for `onDrain`. Up to 72 KiB may still be queued (the
+   * socket's own buffer plus {@link COALESCED_FLUSH_BYTES}), but those bytes are sent
+   * automatically.
    */
   get isFull(): boolean {
     return this.#isFull;
@@ -238,8 +241,8 @@ export class FramedSocket {
 
   /**
    * Writes to a socket that still has unsent data. If the other side has stopped reading, `chunk`
-   * stays queued for a long time. A view would keep its much larger buffer alive all that time, so
-   * `ownedFrame` copies a chunk that may be such a view.
+   * stays queued for a long time. `chunk` may be a view into a much larger buffer, and is then
+   * copied so that the buffer can be freed.
    */
   #writeAfterUnsent(chunk: Uint8Array): unknown {
     this.#pendingWrites += 1;
@@ -316,9 +319,9 @@ export class FramedSocket {
   #splitIntoFrames(chunk: Uint8Array): void {
     const { admissionReader } = this;
     if (admissionReader === null) this.#decoder.push(chunk, (body) => this.#deliverBody(body));
-    // The connection's first frame is the hello, and its handler may just have set `this.admitted`.
-    // If the same read ended in a partial frame, move those bytes from the decoder to that new
-    // reader.
+    // `this.admissionReader` may have been set just now, by the handler of the connection's first
+    // frame (the hello). If `chunk` ended in a partial frame, move those bytes from the decoder to
+    // the new reader.
     this.admissionReader?.push(this.#decoder.takeUnfinished());
     admissionReader?.push(chunk);
   }

@@ -10,7 +10,10 @@ import type { NetworkStack, StackTimer } from "./network-stack.ts";
  */
 const NEXT_ATTEMPT_DELAY_MS = 250;
 
-/** If several addresses fail, the kind that comes first here is reported. */
+/**
+ * Error kinds, most informative first. If the attempts to several addresses fail, the most
+ * informative error is reported.
+ */
 const KINDS_BY_RELEVANCE: readonly ConnectionErrorKind[] = [
   "helloRefused",
   "protocol",
@@ -175,8 +178,9 @@ export class HostNameDial {
 }
 
 function relevanceRank({ kind, refusal, accepted }: ConnectionError): number {
-  // Prefer the error from an address that accepted the TCP connection over "refused" from another.
-  // A hung process still accepts, and "refused" would wrongly suggest that it has exited.
+  // One address may accept the TCP connection and then fail, while another refuses it. Report the
+  // first of these errors. A hung process still accepts connections, and "refused" would wrongly
+  // suggest that the process has exited.
   if (accepted) return KINDS_BY_RELEVANCE.indexOf("reset");
   const rank = KINDS_BY_RELEVANCE.indexOf(kind);
   return rank === -1 || refusal?.code === "wrongNode" ? KINDS_BY_RELEVANCE.length : rank;

@@ -41,9 +41,9 @@ interface CacheEntry {
 
 /**
  * Resolves host names for all connections of a process. By default, Node.js runs only two lookups
- * at a time, each blocking a thread, so this class starts at most one lookup per name. A name is
- * resolved again for each new connection, because its addresses can change. While the name server
- * is slow or down, the previous addresses are used.
+ * at a time, each blocking a thread, so concurrent requests for one name share a lookup. Addresses
+ * can change, so a result is reused only for `CACHE_TTL_MS`. But while the name server is slow or
+ * down, the previous addresses stay in use.
  */
 export class HostResolver {
   readonly #lookup: Lookup;

@@ -19,8 +19,8 @@ import {
 } from "./unauthenticated-sockets.ts";
 
 /**
- * This many sockets beyond `connectionsMax` may be open at once, so that they can be sent a
- * refusal. Further ones are closed silently.
+ * The number of sockets allowed beyond `connectionsMax`. They are accepted only to be sent a
+ * refusal. Any further sockets are closed silently.
  */
 const REFUSED_SOCKETS_MAX = 32;
 
@@ -96,7 +96,10 @@ export interface ListenOptions {
     identity: Identity | null,
     isEncrypted: boolean,
   ): HelloAnswer | Promise<HelloAnswer>;
-  /** Called after the reply is queued. Messages may follow in the same turn. */
+  /**
+   * Called after the reply to the hello is queued. Messages may follow in the same event loop
+   * iteration.
+   */
   onConnection(connection: Connection): ConnectionHandlers;
   /** Reports a socket that failed its handshake, for logging. */
   onRejected?(error: ConnectionError): void;

@@ -32,7 +32,7 @@ export interface ByteStream {
   readonly destroyed: boolean;
   /** Bytes written but not yet accepted by the operating system. */
   readonly writableLength: number;
-  /** Bytes that a paused stream has read ahead. */
+  /** Bytes that were received and buffered while the stream was paused. */
   readonly readableLength?: number | undefined;
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;

@@ -21,8 +21,8 @@ const clock: Pick<NetworkStack, "nowMs" | "after"> = {
 };
 
 /**
- * Resolves with the same hints as `net.connect`, which skip address families that this machine does
- * not have.
+ * Looks up the host's IP addresses. Like `net.connect`, it skips IPv4 or IPv6 addresses if this
+ * machine has no address of that family.
  */
 async function lookUp(host: string): Promise<string[]> {
   const dns = process.getBuiltinModule("node:dns");
@@ -75,7 +75,7 @@ let readBuffer: Buffer | null = null;
  */
 function connectPlain({ host, port }: Address): Socket {
   const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
-  // Read from `filled`, because runtimes other than Node.js may not pass `buffer` itself.
+  // Read from `filledBuffer`, because runtimes other than Node.js may not pass `buffer` itself.
   const callback = (length: number, filledBuffer: Uint8Array): boolean => {
     const chunk = Buffer.allocUnsafe(length);
     chunk.set(filledBuffer.subarray(0, length));

@@ -41,7 +41,7 @@ interface PendingSocket {
   readonly helloTimer: StackTimer;
   hasSentNothing: boolean;
   tlsHandshake: QueuedHandshake | null;
-  /** Set once its hello was accepted. */
+  /** Null until the socket's hello has been accepted. */
   isAuthenticated: (() => boolean) | null;
   /** Whether the socket's login is being checked. If so, the socket does not count as idle. */
   isLoggingIn?: (() => boolean) | undefined;
@@ -56,7 +56,7 @@ export class UnauthenticatedSockets {
   readonly #options: UnauthenticatedOptions;
   readonly #handshakeQueue: HandshakeQueue;
   readonly #pending = new Map<ByteStream, PendingSocket>();
-  /** These sets are ordered by age. */
+  /** The sockets from each host, oldest first. `#nonMembers` is in the same order. */
   readonly #byHost = new Map<string, Set<PendingSocket>>();
   readonly #nonMembers = new Set<PendingSocket>();
 

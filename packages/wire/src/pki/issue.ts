@@ -8,8 +8,9 @@ import { LIFETIME_DAYS, resolveValidity } from "./validity.ts";
 /** A new key and its certificate. `ca`, `cert` and `key` are options of `tls.connect`, in PEM. */
 export interface IssuedCertificate {
   /**
-   * The certificate of the signing CA. It is the only one that a client must trust, even after
-   * `quorate key retire` removes the previous CA.
+   * The certificate of the CA that signed `cert`. A client needs to trust only this CA. If a key
+   * rotation is in progress, this is the new CA, so it stays valid after `quorate key retire`
+   * removes the old CA.
    */
   readonly ca: string;
   /**

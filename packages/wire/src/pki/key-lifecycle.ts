@@ -6,7 +6,10 @@ import { authorityParty, newPrivateKey } from "./parties.ts";
 import type { Validity } from "./validity.ts";
 import { LIFETIME_DAYS, resolveValidity } from "./validity.ts";
 
-/** Creates a cluster key with one CA, valid for 20 years by default. */
+/**
+ * Creates a cluster key: the certificate and private key of the cluster's own CA. It is valid for
+ * 20 years by default.
+ */
 export async function createClusterKey(
   clusterId: string,
   validity: Validity = {},
@@ -54,9 +57,9 @@ export async function rotateClusterKey(
     usage: "cross",
     uri: null,
   });
-  // Normally the admin presents the CA's self-signed certificate. Nodes that trust only the old CA
-  // also need the cross certificate in the chain, but nothing can follow a self-signed certificate.
-  // So during a rotation the admin gets a separate leaf certificate.
+  // Normally the admin authenticates with the CA's self-signed certificate. During a rotation, some
+  // nodes trust only the old CA, so the admin's chain must include the cross certificate. But a
+  // chain ends at a self-signed certificate. The admin therefore gets a separate leaf certificate.
   const adminCertificate = await signCertificate({
     validFromMs,
     expiresAtMs,
@@ -71,7 +74,7 @@ export async function rotateClusterKey(
   return parseClusterKey(certificates.join("") + newKey.key);
 }
 
-/** Drops the previous CA, if there is one. */
+/** Finishes a rotation: returns the key without its previous CA, if it has one. */
 export function retireClusterKey(key: ClusterKey): ClusterKey {
   return parseClusterKey(key.signer.certificate + key.key);
 }

@@ -11,7 +11,7 @@ import type {} from "./web-crypto.ts";
 export interface CertificateHolder {
   readonly clusterId: string;
   readonly commonName: string;
-  /** P-256, in PEM. */
+  /** A P-256 elliptic-curve key, in PEM format. */
   readonly privateKey: string;
 }
 

@@ -2,10 +2,7 @@
 import { type AccessInfo, periodOfRecord, type UserInfo } from "./access.ts";
 import { plainSerial } from "./identity.ts";
 
-/**
- * The number of digits in the serial of a certificate issued by the cluster's built-in CA (the
- * cluster key).
- */
+/** The number of digits in the serial number of a certificate issued by the cluster's built-in CA. */
 const BUILT_IN_CA_SERIAL_DIGITS = 32;
 
 /** The name of a user's personal role, which holds the permissions passed to `quorate user add`. */
@@ -30,9 +27,9 @@ export function userDeletion(
 
 /**
  * Whether the built-in CA has issued the certificate with this `serial` to this user.
- * - `recorded`: it has, and the store has a record of that.
- * - `possible`: there is no record, but a restore from an older backup may have lost it.
- * - `unknown`: it has not. Revoking this serial treats it as a certificate from an external CA.
+ * - `recorded`: yes, the store has a record of the certificate.
+ * - `possible`: there is no record, but a restore from an older backup may have lost the record.
+ * - `unknown`: no. If this serial is revoked, it is assumed to come from an external CA.
  */
 export function certificateStanding(
   { certificates }: UserInfo,
@@ -40,6 +37,7 @@ export function certificateStanding(
 ): "recorded" | "possible" | "unknown" {
   const normalizedSerial = plainSerial(serial) ?? serial;
   if (certificates.some((one) => one.serial === normalizedSerial)) return "recorded";
+  /** A restore leaves a placeholder record for the period whose certificate records may be lost. */
   const isRestored = certificates.some((one) => periodOfRecord(one) !== null);
   return isRestored && normalizedSerial.length === BUILT_IN_CA_SERIAL_DIGITS
     ? "possible"

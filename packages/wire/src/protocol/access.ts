@@ -8,8 +8,8 @@ import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
 /**
- * The capability that a node announces if it supports users, roles, and commands that name their
- * user. These need level 5 of the data format.
+ * The capability that a node announces if it supports access control: users, roles, and logged
+ * commands that record which user sent them. Access control needs data format level 5.
  */
 export const ACCESS_CAPABILITY = "access";
 
@@ -55,7 +55,10 @@ const PERMISSION = t.tuple("permission", {
  * revocation also affects open connections.
  */
 export type Credential =
-  /** Issued with the cluster key: valid only while its serial is recorded for the user. */
+  /**
+   * A certificate signed by the cluster's own CA. It is valid only while the store lists its serial
+   * for the user.
+   */
   | { readonly kind: "certificate"; readonly serial: string }
   /**
    * A certificate of which the store has no record. Either the operator's own CA issued it, or it
@@ -64,8 +67,8 @@ export type Credential =
    */
   | { readonly kind: "externalCertificate"; readonly serial: string }
   /**
-   * `version` tells one password of the user from the next. It is the value that the change counter
-   * `accessRevision` had when the password was set.
+   * `version` identifies which password the user logged in with. It is the value of
+   * `accessRevision` (see {@link AccessInfo}) at the time when that password was set.
    */
   | { readonly kind: "password"; readonly version: number };
 
@@ -108,13 +111,13 @@ const CERTIFICATE = t.tuple("certificate", {
   serial: t.text,
   /** In ms since 1970. */
   expiresAtMs: t.integer,
-  /** The id of the CA in the cluster key that signed it. */
+  /** The id of the cluster's CA that signed this certificate. */
   issuer: t.text,
 });
 
 /**
- * One change of users, roles or security settings. `Secret` is the password's text in a request, and
- * its hash in the log.
+ * One change of users, roles or security settings. `Secret` is the type of a password: plain text
+ * in a request, and a hash in the log.
  */
 export type AccessChange<Secret = string> =
   | { readonly kind: "addUser"; readonly user: string; readonly password: Secret | null }

@@ -3,8 +3,8 @@ import * as t from "./codec/schema.ts";
 
 /**
  * The client messages that a {@link Gate} can match. A gate is an injected fault that intercepts
- * messages. It can delay a client message or crash the node. It cannot drop the message, because
- * TCP never loses one message from the middle of a connection.
+ * messages. For a client message, it can delay delivery or crash the node. Dropping is not allowed,
+ * because TCP never loses one message from the middle of a connection.
  */
 export const GATED_CLIENT_MESSAGES = ["Put", "PutReply", "ChangeMembers"] as const;
 
@@ -61,9 +61,9 @@ const FIELDS_BY_FAULT_KIND = {
     direction: LINK_FAULT_FIELDS.direction,
     message: t.word<GatedMessage>([...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES], "word"),
     peer: t.nullable(t.identifier),
-    /** Only messages that carry or acknowledge this entry, or a later one. */
+    /** Matches only messages that carry or acknowledge an entry at this log index or later. */
     index: t.nullable(t.integer),
-    /** Only an AppendEntries that reports this entry as committed. */
+    /** Matches only an AppendEntries that reports this log index as committed. */
     commit: t.nullable(t.integer),
     /** Only messages of this term, or a later one. */
     term: t.nullable(t.integer),
@@ -75,8 +75,8 @@ export interface WeakLink extends t.ObjectOf<
   { readonly kind: "link" }
 > {}
 /**
- * A fault on every write to the log. `full`: the write waits for disk space. `failing`: the node
- * aborts.
+ * An injected fault that affects every write to the log. `trouble` selects the effect: `slow`
+ * delays the write, `full` makes it wait for disk space, and `failing` aborts the node.
  */
 export interface DiskFault extends t.ObjectOf<
   typeof FIELDS_BY_FAULT_KIND.disk,

@@ -61,9 +61,9 @@ function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
 }
 
 /**
- * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `oldNode`. This
- * shows when either node refuses the other's connection. A single wiped node is refused too, but
- * never has a leader. To rule that case out, `node` must have a leader.
+ * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `oldNode`. The
+ * sign of that is that one of the two nodes refuses the other's connection. A wiped member of the
+ * old cluster is refused too, but it never has a leader. So `node` must also have a leader.
  */
 function isInRebuiltCluster(node: NodeStatus, oldNode: NodeStatus): boolean {
   if (typeof oldNode.origin !== "string" || !isMemberWithLeader(node)) return false;

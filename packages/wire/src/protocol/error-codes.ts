@@ -2,8 +2,8 @@ interface ErrorDefinition {
   /**
    * Whether the client retries after this error.
    * - `never`: no, because every node would return the same error.
-   * - `later`: yes, because it may clear with time or at another node. The caller sees it if the
-   * request times out.
+   * - `later`: yes, because the request may succeed later or at another node. The caller sees the
+   * error only if the retries time out.
    * - `elsewhere`: yes, after looking for the leader again.
    */
   readonly retry: "never" | "later" | "elsewhere";

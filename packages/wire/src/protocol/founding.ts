@@ -4,8 +4,8 @@ import { ADDRESS_MAPS, type Founder, FOUNDER_MAPS, REPLACES_MAX } from "./log-en
 import { needsOperatorField } from "./older-texts.ts";
 
 /**
- * Capability of a node that supports the requests Found and Join. Found creates a cluster, whose
- * initial members are called founders.
+ * Capability of a node that supports the `Found` and `Join` requests. `Found` (as in "to found a
+ * company") creates a cluster. The cluster's initial members are called founders.
  */
 export const FOUNDING_CAPABILITY = "founding";
 
@@ -33,7 +33,10 @@ const RESTORE = t.map("restore", {
     `a list of at most ${REPLACES_MAX} origins`,
     ({ length }) => length <= REPLACES_MAX,
   ),
-  /** The founders' addresses, which a node's `initial-cluster` need not list. */
+  /**
+   * The founders' addresses. They are included because a node's `initial-cluster` setting may not
+   * list them.
+   */
   addresses: ADDRESS_MAPS,
   /**
    * Certificates issued between this time and the restore are accepted, although the backup has no
@@ -91,20 +94,29 @@ export const WAITING_STATUS = t.map("waiting status", {
   initialCluster: ADDRESS_MAPS,
   /** The latest reservation that it has accepted, or null. */
   reservation: t.nullable<Reservation>(t.map("reservation", RESERVATION)),
-  /** With `admission`: the leader will not add it until an operator acts. Absent means false. */
+  /**
+   * True if `reason` is `admission`, and the leader will not add the node until an operator acts.
+   * Absent means false.
+   */
   needsOperator: needsOperatorField("text"),
   /**
    * Present if `quorate recover` has sealed this node: taken it out of its old cluster, and set its
    * data aside.
    */
   isSealed: t.laxFlag,
-  /** Present if it supports {@link RestorePlan.unrecordedSinceMs}. */
+  /** Present if the node supports {@link RestorePlan.unrecordedSinceMs}. */
   acceptsUnrecorded: t.laxFlag,
-  /** Present if its process has a memory limit. It refuses a backup that would not fit. */
+  /**
+   * The memory limit of the node's process, if it has one. The node refuses a backup that would not
+   * fit.
+   */
   memoryLimitBytes: t.optional(t.integer),
 });
 
-/** Whether both sorted lists name the same data directories. */
+/**
+ * Whether two sorted lists have the same founders, by node id and data directory id
+ * (`incarnation`).
+ */
 export function sameFounders(a: readonly Founder[], b: readonly Founder[]): boolean {
   return (
     a.length === b.length &&

@@ -4,8 +4,8 @@ import { markLasting } from "./lasting-memory.ts";
 import { FRAME_PREFIX_BYTES } from "./limits.ts";
 
 /**
- * Initial buffer for a body that spans several chunks. It grows as bytes arrive, so a length prefix
- * alone costs no memory.
+ * The initial buffer size for a body that spans several chunks. The buffer grows only as bytes
+ * arrive, so a sender cannot use up memory just by declaring a large length.
  */
 const FIRST_BUFFER_BYTES = 4 * 1024;
 /**
@@ -21,9 +21,9 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
  * Splits a byte stream into frame bodies. A body within one chunk is a view of that chunk. Only a
- * body that spans chunks is copied into a buffer. That buffer is at most 4 KiB or four times the
- * received part of the body, whichever is larger. Once 32 KiB have arrived, the factor is 32
- * instead of four. The buffer never exceeds the body's declared length.
+ * body that spans chunks is copied into a buffer. The buffer starts at 4 KiB. When it is too small,
+ * it grows to 4 times the bytes received so far, or to 32 times once 32 KiB have arrived. It never
+ * exceeds the body's declared length.
  */
 export class FrameDecoder {
   /**

@@ -7,9 +7,9 @@ import { NEEDS_TLS } from "./older-texts.ts";
 export const PROTOCOL_VERSION = 1;
 
 /**
- * Capability of a node that understands origins in configurations, and reports its own origin in
- * its hello. Every bootstrap, restore or recovery starts a new cluster history, called a lineage.
- * An origin is the id of a lineage.
+ * Capability of a node that supports origins. An origin is the unique id of a lineage, which is the
+ * cluster history that starts at one bootstrap, restore or recovery. Such a node can decode the
+ * origin in a membership configuration, and reports its own origin in its hello.
  */
 export const ORIGIN_CAPABILITY = "origin";
 
@@ -31,14 +31,17 @@ export const LAB_CAPABILITY = "lab";
  */
 export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
 
-/** Capability of a client that accepts one WatchEvents for several of its watches (`alsoFor`). */
+/**
+ * Capability of a client that lets several of its watches share one WatchEvents message. The
+ * message lists the additional watches in `alsoFor`.
+ */
 export const SHARED_EVENTS_CAPABILITY = "shared-events";
 
 /**
- * Capability of a node that supports store level 3, and of a client that wants to receive epochs. A
- * store level is a version of the data format. Level 3 adds random session ids and epochs. An epoch
- * is one leader's time in office. It has a random id, so comparing epochs reveals diverged
- * histories.
+ * Capability of a node that supports store level 3, meaning version 3 of the store's data format.
+ * Level 3 adds random session ids, and epochs. An epoch is one leader's time in office. Each epoch
+ * has a random id, so comparing epochs reveals diverged histories. A client announces this
+ * capability if it wants to receive the epochs.
  */
 export const HISTORY_CAPABILITY = "history";
 
@@ -54,7 +57,10 @@ export const LARGE_VALUES_CAPABILITY = "large-values";
  */
 export const LARGE_REVISIONS_CAPABILITY = "large-revisions";
 
-/** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */
+/**
+ * Capability of a node that can forward requests. It supports the EnableForwarding request, and the
+ * `member` field of the Status request.
+ */
 export const FORWARDING_CAPABILITY = "forwarding";
 
 /** Capability of a node that supports OpenBackup, ReadBackup and CloseBackup. */
@@ -77,8 +83,8 @@ export interface Standing extends t.ObjectOf<typeof STANDING> {}
 const STANDING = { term: t.integer, votedFor: t.nullable(t.identifier), lastIndex: t.integer };
 
 /**
- * The state that a node has reported to a peer as durably stored, according to that peer's memory.
- * `votedFor` is null if the peer does not know the node's vote.
+ * What one node remembers of another node's durable state, from the messages that the other node
+ * sent. `votedFor` is null if the vote is not known.
  */
 export interface Acknowledged extends t.ObjectOf<typeof ACKNOWLEDGED> {}
 const ACKNOWLEDGED = {
@@ -98,7 +104,10 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   from: t.custom("name", (value) => (value ?? null) as string),
   /** The intended node, or null for any. */
   to: t.nullable(t.identifier),
-  /** A node is a `peer`, also in its reply to a client. */
+  /**
+   * Whether the sender is a node (`peer`) or a client. A node sends `peer` even when it replies to
+   * a client.
+   */
   role: t.word<ConnectionRole>(["peer", "client"]),
   /** The random id of the sender's data directory. Null from a client. */
   incarnation: t.nullable(t.identifier),
@@ -121,8 +130,9 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   bootNumber: t.addedLater(t.nullable(t.integer), null),
   /**
-   * Index of the latest configuration in the sender's log, committed or not. It lets a node that is
-   * behind admit a member that it does not know yet. Null from a client.
+   * Index of the latest configuration in the sender's log, committed or not. A receiver with an
+   * older configuration can tell from this that an unknown sender may be a new member, and admit
+   * it. Null from a client.
    */
   configurationIndex: t.addedLater(t.nullable(t.integer), null),
   /**
@@ -131,7 +141,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   origin: t.optional(t.identifier, null),
   /**
-   * The node has no log entries and no snapshot. Absent if it has some, or does not report this.
+   * True if the sender has no log entries and no snapshot. Absent if the sender has data, or does
+   * not report this field.
    */
   isEmpty: t.optional(t.boolean, false),
   /**
@@ -159,7 +170,10 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
     t.tuple("acknowledged", ACKNOWLEDGED, t.NAME_AS_PARENT),
     null,
   ),
-  /** Between peers: the revision of the sender's store. It belongs to the last epoch in `epochs`. */
+  /**
+   * Between peers: the revision of the sender's store. The store is in the last epoch listed in
+   * `epochs`.
+   */
   revision: t.optional(t.integer, null),
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
   hasLeader: t.optional(t.boolean, false),
@@ -222,7 +236,7 @@ export const HELLO_REFUSED = t.message("HelloRefused", 0x02, {
   message: t.truncatedText,
   /** A command or setting that fixes it. */
   remedy: t.truncatedText,
-  /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
+  /** The refusing node's {@link Hello.replaces}. Sent only to a peer with the same cluster id. */
   replaces: REPLACES,
   /**
    * Whether one of the two nodes runs on a copy of a member's data directory, and so must never
@@ -230,6 +244,9 @@ export const HELLO_REFUSED = t.message("HelloRefused", 0x02, {
    * `wrongNode`, the copy is the refusing node.
    */
   isCopy: t.flag,
-  /** With `protocolVersion`: the node accepts only TLS connections. */
+  /**
+   * True if the node refused because it accepts only TLS connections. `code` is then
+   * `protocolVersion`.
+   */
   needsTls: NEEDS_TLS,
 });

@@ -66,7 +66,7 @@ export function isProvisional(id: NodeId, configuration: Configuration): boolean
   );
 }
 
-/** A certificate is valid from this long before it was issued, because clocks differ. */
+/** A certificate's validity starts this long before its time of issue, to allow for clock skew. */
 export const BACKDATED_MS = 3_600_000;
 
 /**
@@ -92,8 +92,8 @@ export function plainSerial(text: string): string | null {
 }
 
 /**
- * The time at which the cluster's built-in CA issued a certificate. It is read from the serial, or
- * else derived from `validFromMs`. Null if neither gives it.
+ * The time at which the cluster's built-in CA issued a certificate. The time is read from the
+ * serial, or else derived from `validFromMs`. Null if neither is possible.
  */
 export function issueTimeOf(serial: string, validFromMs?: number): number | null {
   const digits = /^5([\da-f]{12})[\da-f]{19}$/u.exec(serial)?.[1];

@@ -75,8 +75,8 @@ export const FOUNDERS = sortedListField<Founder>(
 );
 
 /**
- * The maximum length of `replaces` in an {@link Origin}, so that the list fits in a handshake
- * message.
+ * The maximum number of ids in `replaces` of an {@link Origin}. That list names the earlier
+ * histories of a cluster that was restored or recovered, and must fit in a handshake message.
  */
 export const REPLACES_MAX = 8;
 
@@ -88,8 +88,8 @@ export const REPLACED_ORIGINS = t.where(
 export const REPLACES = t.orEmpty(t.optional(REPLACED_ORIGINS, null));
 
 /**
- * The unique identity of one lineage. A lineage is one unbroken history of a cluster: each
- * bootstrap, restore or recovery starts a new one.
+ * Identifies one lineage, which is one unbroken history of a cluster. Each bootstrap, restore or
+ * recovery starts a new lineage.
  * The leader creates the origin by appending a configuration entry, once every member runs a
  * release that supports origins. A server's origin says which lineage its log entries belong to.
  */
@@ -100,8 +100,8 @@ const ORIGIN = t.tuple(
     id: t.identifier,
     /**
      * The current members that were already members when the origin was created, sorted by id. Only
-     * these servers can legitimately have log entries from before they knew the origin. Any server
-     * that was added later started with an empty log.
+     * these servers may have log entries without knowing the origin yet. Any server that was added
+     * later started with an empty log.
      */
     founders: FOUNDERS,
     /**
@@ -120,8 +120,9 @@ const ORIGIN = t.tuple(
 export const REPLACED_FILE = "replaced.json";
 
 /**
- * Builds the `replaces` field for the {@link Origin} of a cluster that replaces `previous`: the
- * origin of `previous`, then the origins that it had replaced. Returns `{}` if there are none.
+ * Builds the `replaces` field for the {@link Origin} of a cluster that replaces `previous`. The
+ * list holds `previous.origin`, followed by `previous.replaces`. Returns `{}` if the list would be
+ * empty.
  */
 export function replacing(previous: {
   readonly origin?: OriginId | null;
@@ -156,12 +157,12 @@ const UNCHECKED_CONFIGURATION = t.tuple(
     /** Absent until the lineage has an origin. Every later configuration includes it. */
     origin: t.optional<Origin>(ORIGIN, null),
     /**
-     * The automatically joined members that need no further approval. Absent if there are none.
-     * A node that joins automatically gets its name plus a suffix as its id. If it replaces a
-     * member of the same name, it is provisional until an operator approves it. An id is listed
-     * here if an operator has named it in a membership change, or if it was the first member with
-     * its name.
-     * An older release drops this list. That is safe: it only makes replacements provisional again.
+     * The members that joined automatically and need no further approval. Absent if there are none.
+     * The id of such a member is its node name plus a suffix. The first member with a given name is
+     * listed at once. A later member that replaces it is "provisional": it is not listed until an
+     * operator approves it by naming its id in a membership change.
+     * An older release drops this list. That is safe: the replacements only become provisional
+     * again.
      */
     confirmed: omittedIfEmpty(SORTED_NODE_IDS),
   },

@@ -55,7 +55,7 @@ const EVENT = t.map("event", {
   monotonicMs: t.number,
   /** A sentence without its subject: "voted for n3 in term 8". */
   text: t.text,
-  /** The event's data: at most 32 fields, named by a letter followed by letters and digits. */
+  /** The event's data, in at most 32 fields. Field names are alphanumeric, and start with a letter. */
   details: t.custom("map", asDetails),
 });
 export const NODE_EVENT: t.Field<NodeEvent> = { ...EVENT, encode: truncateNodeEvent };

@@ -8,8 +8,9 @@ export type Role = t.Of<typeof ROLE>;
 const ROLE = t.word(["follower", "preCandidate", "candidate", "leader"]);
 
 /**
- * `staging`: a learner that becomes a voter once it has caught up. `leaving`: not a member of the
- * new configuration during a change.
+ * A member's role in the configuration.
+ * - `staging`: a learner that becomes a voter once it has caught up.
+ * - `leaving`: a member that is being removed by the membership change in progress.
  */
 export type MemberRole = t.Of<typeof MEMBER_ROLE>;
 const MEMBER_ROLE = t.word(["voter", "learner", "staging", "leaving"]);
@@ -32,7 +33,10 @@ const MEMBER = t.map("member", {
    * old one.
    */
   incoming: t.orNil(t.flag),
-  /** Where it serves etcd's API. Absent if it does not, or has not connected since this node started. */
+  /**
+   * The URL at which the member serves etcd's API. Absent if the member does not serve that API, or
+   * has not connected since the reporting node started.
+   */
   etcdUrl: t.optional(t.text, null),
   /**
    * Present on a voter that replaced another member automatically, until an operator confirms it
@@ -56,7 +60,8 @@ const PEER = t.map("peer", {
   lastContactMs: t.nullable(t.number),
   roundTripMs: t.nullable(t.number),
   /**
-   * Bytes received and total size of the snapshot being sent to the peer. Null if there is none.
+   * Of the snapshot being sent to the peer: the bytes received so far, and the total size. Both are
+   * null if no snapshot is being sent.
    */
   snapshotOffset: t.addedLater(t.nullable(t.integer), null),
   snapshotBytes: t.addedLater(t.nullable(t.integer), null),
@@ -90,7 +95,10 @@ const PLAINTEXT_CLIENT = t.map("plaintext client", {
 /** How a node protects its connections. */
 export interface SecurityStatus extends t.Of<typeof SECURITY> {}
 const SECURITY = t.map("security", {
-  /** `plaintext`: it has no certificate. `optional`: it accepts both TLS and plaintext. */
+  /**
+   * Whether the node uses TLS. `plaintext`: the node has no certificate. `optional`: it accepts
+   * both TLS and plaintext. `required`: it accepts only TLS.
+   */
   mode: t.word(["plaintext", "optional", "required"]),
   isAuthEnabled: t.boolean,
   listensBeyondLoopback: t.boolean,
@@ -125,10 +133,10 @@ const STATUS = t.map("status", {
   bootId: t.identifier,
   softwareVersion: t.shortName,
   /**
-   * The data format version of the node's store. While `isUpgradeHeld` is true, this field instead
-   * reports the version that the data directory requires. That version is newer than the store's if
-   * an attempt to finish the upgrade was interrupted. Null or absent if the node has no data, or
-   * runs 0.2.0 or earlier.
+   * The data format version of the node's store. Null or absent if the node has no data, or runs
+   * 0.2.0 or earlier.
+   * While `isUpgradeHeld` is true, this is instead the version needed to open the data directory.
+   * That version can be newer than the store's, if `quorate finish-upgrade` was interrupted.
    */
   format: t.defaulted(t.nullable(t.integer), null),
   /** The newest data format that the node's software supports. Null or absent whenever `format` is. */
@@ -183,7 +191,7 @@ const STATUS = t.map("status", {
   residentBytes: t.integer,
   /** The disk space that the node uses. */
   storageBytes: t.integer,
-  /** Median and 99th percentile latency of the last 1,000 persists. Null before the first. */
+  /** Median and 99th percentile latency of the last 1,000 durable log writes. Null before the first. */
   persistP50Ms: t.nullable(t.number),
   persistP99Ms: t.nullable(t.number),
   /** Latency from proposal to apply, over this leader's last 1,000 writes. */
@@ -236,14 +244,14 @@ const STATUS = t.map("status", {
   /** When the store was at `compactRevision`, in ms since 1970. Null if that was not recorded. */
   oldestRevisionAtMs: t.defaulted(t.nullable(t.integer), null),
   /**
-   * The memory used by old revisions, which may fill the part of the quota that `storeBytes` leaves
-   * free. Null from a 0.2 node.
+   * The memory used by old revisions. They may use the rest of the quota, after `storeBytes`. Null
+   * if the node runs 0.2.
    */
   historyBytes: t.defaulted(t.nullable(t.integer), null),
   /**
-   * Set if this node, as leader, had to compact revisions sooner than the `history-ms` setting
-   * asks. It names the limit that forced this: `quota` or `history-bytes`. Release 0.3.0 may also
-   * report `memory`. Otherwise null.
+   * The limit that forced this leader to compact revisions earlier than its `history-ms` setting
+   * specifies: `quota` or `history-bytes`. Release 0.3.0 may also report `memory`. Null if no limit
+   * did.
    */
   historyShortenedBy: t.defaulted(t.nullable(t.identifier), null),
   /** Number of open leases. */

@@ -14,7 +14,7 @@ const REASONS = [
   ["transferFailed", /^\S+ is (?:not a voter|already the leader)/u, "invalidTarget"],
 ] as const;
 
-/** Infers the fields that an older node's ErrorReply lacks from its message. */
+/** Parses the message of an older node's ErrorReply to infer the missing `reason` and `user`. */
 export function inferErrorFields(
   code: string,
   message: string,
@@ -30,8 +30,9 @@ export function inferErrorFields(
 }
 
 /**
- * The field `needsOperator`. If an older node omits it, it is inferred from the text in the
- * preceding field `textField`.
+ * The codec for `needsOperator`, which says that a join is blocked until an operator acts. Older
+ * nodes omit the flag. It is then true if the earlier field `textField` suggests a `quorate member`
+ * command.
  */
 export function needsOperatorField(textField: string): t.Optional<boolean> {
   return t.decodedBy(t.optional(t.boolean), (value, _, earlier) => {

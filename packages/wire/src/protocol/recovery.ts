@@ -42,15 +42,24 @@ const SURVIVOR_LOG = t.map("survivor log", {
   origin: t.nullable(t.identifier),
   /** The ids of the earlier generations that this one has superseded. */
   replaces: t.list(t.identifier),
-  /** The last entry that it knows to be committed, and the store's revision there. */
+  /**
+   * The last entry that the node knows to be committed. `revision` is the store's revision at that
+   * entry.
+   */
   commitIndex: t.integer,
   commitTerm: t.integer,
   revision: t.integer,
-  /** The latest terms of its log, oldest first, ending at `lastLogIndex`. */
+  /**
+   * The end of the node's log, as runs of entries with the same term. Oldest first; the last run
+   * ends at `lastLogIndex`.
+   */
   logTail: t.list<TermRun>(TERM_RUN),
-  /** The index at which its log ended before corruption truncated it. Null if the log is undamaged. */
+  /**
+   * If corruption has truncated the node's log, the last index that the log had before. Otherwise
+   * null.
+   */
   damagedUpTo: t.nullable(t.integer),
-  /** Its latest configuration. `members` includes the learners. */
+  /** The node's latest configuration. `members` includes the learners. */
   voters: t.list(t.identifier),
   votersOutgoing: t.list(t.identifier),
   members: ADDRESS_MAPS,
@@ -70,11 +79,12 @@ export const RECOVERY_PLAN = t.map("plan", {
 });
 
 /**
+ * How far a surviving node has got in a recovery.
  * - `leader`, `member`: the node is still running in the old cluster.
- * - `retired`: it was removed.
- * - `sealing`: it has left the old cluster, and is about to close its port and open it again.
- * - `sealed`: it has moved its data aside, which can still be undone.
- * - `reserved`: it has also promised to bootstrap the recovered cluster.
+ * - `retired`: it was removed from the old cluster.
+ * - `sealing`: it has left the old cluster, and is about to restart, which briefly closes its port.
+ * - `sealed`: it has moved its data aside. The move can still be undone.
+ * - `reserved`: it is sealed, and has promised to bootstrap the recovered cluster.
  */
 export type SurvivorPhase = t.Of<typeof PHASE>;
 const PHASE = t.word(["leader", "member", "retired", "sealing", "sealed", "reserved"]);
@@ -84,7 +94,7 @@ export interface SurvivorState extends t.Of<typeof SURVIVOR_STATE> {}
 export const SURVIVOR_STATE = t.map("survivor state", {
   phase: PHASE,
   log: SURVIVOR_LOG,
-  /** The members that it is connected to. */
+  /** The members that the node is connected to. */
   connected: t.list(t.identifier),
   /**
    * For a sealed node, the plan of the recovery in progress. For a member of a recovered cluster,

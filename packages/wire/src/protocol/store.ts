@@ -59,8 +59,8 @@ export const COMPARE_RESULTS = ["equal", "greater", "less", "notEqual"] as const
 export type CompareResult = (typeof COMPARE_RESULTS)[number];
 
 /**
- * A condition that must hold for every key in the range. A missing key has version, revisions and
- * lease 0, and any comparison of its value is false.
+ * A condition that must hold for every key in the range. For a missing key, the version, revisions
+ * and lease all count as 0, and any comparison of the value is false.
  */
 export type Compare = KeyRange & { readonly result: CompareResult } & (
     | { readonly target: "version" | "create" | "mod"; readonly operand: number }

@@ -1,12 +1,12 @@
 /**
- * A 64-bit hash of a sequence of numbers, strings and bytes: two lanes of MurmurHash3's rounds. It
- * is not cryptographic.
+ * A non-cryptographic 64-bit hash of a sequence of numbers, strings and bytes. It consists of two
+ * 32-bit states (lanes), each mixed in the manner of MurmurHash3.
  */
 export class RunningHash {
   #low = 0x9e3779b9 | 0;
   #high = 0x85ebca6b | 0;
 
-  /** Adds a whole number of at most 2^53 - 1 (its sign counts). */
+  /** Adds a safe integer to the hash. A number and its negation hash differently. */
   number(value: number): void {
     this.#mixWord(value | 0);
     this.#mixWord(Math.floor(value / 2 ** 32) | 0);

@@ -18,9 +18,9 @@ import type { Survey } from "./survey.ts";
 import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
- * Errors that are retried. A restarting node causes them, and so does a concurrent recovery that is
- * further ahead. `hidden` means that a survivor is connected to a member that this process cannot
- * reach.
+ * Errors that are retried. They can occur while a node restarts, or when another process is running
+ * the recovery and has got further. `hidden` means that a surviving node is connected to a member
+ * that this process cannot reach.
  */
 const TRANSIENT_CODES: readonly RecoveryErrorCode[] = ["unreachable", "hidden", "unfinished"];
 
@@ -75,8 +75,8 @@ class Recovery {
   readonly #options: ApplyOptions;
   readonly #caller: NodeCaller;
   /**
-   * The furthest position reached in each step. Only getting further extends the deadline, so a
-   * step that keeps starting over still times out.
+   * The highest progress reported for each step, such as the bytes copied. The deadline is extended
+   * only when a step exceeds this value, so a step that keeps starting over still times out.
    */
   readonly #maxProgress = new Map<string, number>();
   #deadlineMs = 0;

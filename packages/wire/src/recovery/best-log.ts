@@ -17,8 +17,8 @@ export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
 
 /** How many entries at the end of `log` are missing from `best`, and may have been committed. */
 export function divergentEntries(log: SurvivorLog, best: SurvivorLog): number {
-  // `best` has a commit from a later term, whose leader had every entry committed earlier (Raft
-  // §5.4.3). So `log` has no committed entry that `best` lacks.
+  // `best` has committed an entry from a term later than any in `log`. That term's leader had every
+  // entry committed before it (Raft §5.4.3). So `log` has no committed entry that `best` lacks.
   if (log.lastLogTerm < best.commitTerm) return 0;
   const bestSpans = termSpans(best);
   const matchIndexes = termSpans(log).map(({ term, last }) =>

@@ -26,16 +26,15 @@ export interface RecoveryTarget extends NodeCaller, Pick<InitOptions, "extraMs">
   /** The call fails after this long without progress. */
   readonly timeoutMs: number;
   /**
-   * Lengthens the retry times for a cluster with the `slow` setting, whose messages are delayed on
-   * purpose. Its leader takes longer to step down.
+   * Given a normal retry time, returns the time to use. A cluster with the `slow` setting needs
+   * longer: its messages are delayed on purpose, so its leader takes longer to step down.
    */
   readonly paced?: (usualMs: number) => number;
 }
 
 /**
- * Finds out how the cluster could be recovered. It changes nothing.
- *
- * @throws RecoveryError, also if the cluster needs no recovery.
+ * Finds out how the cluster could be recovered, without changing anything.
+ * @throws RecoveryError if the cluster cannot be recovered, or does not need to be.
  */
 export async function planRecovery(target: RecoveryTarget): Promise<Assessment> {
   const { stack, endpoints, timeoutMs } = target;
@@ -94,7 +93,7 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
   return sealed.map(({ log }) => log.id);
 }
 
-/** Like `Promise.all`, but nothing is still running when it rejects. */
+/** Like `Promise.all`, but waits for every promise to settle before it rejects. */
 export async function settleAllOrThrow(steps: readonly Promise<void>[]): Promise<void> {
   for (const outcome of await Promise.allSettled(steps)) {
     if (outcome.status === "rejected") throw outcome.reason;

@@ -32,10 +32,10 @@ export interface Assessment {
 }
 
 /**
- * Derives the plan from what the nodes report, or returns an error if something prevents a
- * recovery. A recovery starts by sealing the survivors, which takes them out of the old cluster. A
- * sealed node still reports its earlier state, so an interrupted recovery yields the same plan
- * again.
+ * Derives the recovery plan from what the nodes report, or returns an error if something prevents a
+ * recovery. The plan is the same if an interrupted recovery is run again. That recovery may already
+ * have taken some nodes out of the old cluster ("sealed" them), but those nodes still report their
+ * earlier state.
  */
 export function assess(survey: Survey): Assessment | RecoveryError {
   const bootstrappingError = checkNotBootstrapping(survey.nodes);
@@ -104,8 +104,10 @@ function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | n
 }
 
 /**
- * Leaves out nodes that were removed or never added, and members of a cluster that a restore or
- * recovery has superseded.
+ * Filters `nodes` down to the current members. It drops nodes that were removed or never added, and
+ * nodes whose data a restore or recovery has superseded. `log.origin` identifies the bootstrap,
+ * restore or recovery that created a node's data, and `log.replaces` lists the origins that it
+ * superseded.
  */
 function currentMembers(nodes: readonly ReachedNode[]): ReachedNode[] {
   const memberIds = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
@@ -117,8 +119,8 @@ function currentMembers(nodes: readonly ReachedNode[]): ReachedNode[] {
 }
 
 /**
- * Returns an error if the members differ in cluster id or origin. The origin identifies the
- * bootstrap, restore or recovery that a node's data stems from.
+ * Returns an error if the members differ in cluster id or in origin (the bootstrap, restore or
+ * recovery that created their data).
  */
 export function checkSameCluster(reached: readonly ReachedNode[]): RecoveryError | null {
   const nodes = currentMembers(reached);

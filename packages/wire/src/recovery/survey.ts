@@ -7,7 +7,10 @@ import type { ClusterId } from "../protocol/ids.ts";
 import type { RecoveryPlan, SurvivorState } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";
 
-/** A node that has data. It is either running, or a recovery has taken it out of its cluster. */
+/**
+ * A node that replied to a quorum recovery's query and has data. It either still runs as a member,
+ * or has left its cluster for a recovery that is in progress.
+ */
 export interface ReachedNode extends SurvivorState {
   readonly clusterId: ClusterId;
   /** The address at which it replied. */
@@ -41,9 +44,9 @@ export async function surveyNodes(
       failures.set(address, node);
       return;
     }
-    // A node may reply at several addresses. Its `incarnation` is the id of its data directory, and
-    // so identifies it. Prefer the reply from its own address: an endpoint may be a load balancer,
-    // which could route the next connection to another node.
+    // A node may reply at several addresses, so replies are keyed by `incarnation`, the id of the
+    // node's data directory. Prefer the reply from the node's own address. Any other address may be
+    // a load balancer, which could route the next connection to another node.
     const { incarnation, members } = node.log;
     if (!nodes.has(incarnation) || address === node.log.address) nodes.set(incarnation, node);
     // Require this cluster's id, because another cluster may have taken over a lost member's

@@ -1,14 +1,15 @@
 import { isUtf8 } from "node:buffer";
 
 /**
- * Stands for invalid bytes that were already turned into a replacement character before this
- * program received the text. Their values cannot be recovered.
+ * A placeholder for invalid bytes whose values are lost, because they were turned into the Unicode
+ * replacement character before this program received the text.
  */
 export const LOST_CHARACTER = "\udc00";
 
 /**
- * An invalid byte (0x80 or above) is represented by the code unit at this base plus the byte, as in
- * Python's PEP 383. That is a lone surrogate, which valid UTF-8 never produces.
+ * An invalid byte is represented by the UTF-16 code unit `ESCAPED_BYTE_BASE + byte`, as in Python's
+ * PEP 383. For example, 0xff becomes U+DCFF. Invalid bytes are always 0x80 or above. The result is
+ * a lone surrogate, which decoding valid UTF-8 never produces.
  */
 const ESCAPED_BYTE_BASE = 0xdc00;
 

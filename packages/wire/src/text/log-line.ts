@@ -25,9 +25,9 @@ function formatField(value: unknown): string {
 
 /**
  * Formats a node's JSON log line as time, level, message and fields. Other lines, such as a crash's
- * stack trace, are unchanged except that terminal controls are escaped.
- * @param detail - `brief` shortens lines that have an `event` field or the level info. Of their
- * fields it shows only the pid, which a user needs to kill the node.
+ * stack trace, are unchanged except that terminal control characters are escaped.
+ * @param detail - `brief` shortens `info` lines and lines with an `event` field. The only field
+ * that it keeps there is `pid`, which a user needs to kill the node.
  */
 export function formatLogLine(line: string, detail: "full" | "brief" = "full"): string {
   let record: Readonly<Record<string, unknown>>;

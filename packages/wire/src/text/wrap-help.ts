@@ -14,9 +14,9 @@ const LABELED_ROW_PATTERN = /^( +\S.*? {2,})(\S.*)$/u;
 const EXAMPLES_HEADING_PATTERN = /^Examples:$/mu;
 
 /**
- * Wraps help text to 80 columns: prose, indented rows of a label and its description, and indented
- * commands. This is done at run time, because the length of the program's name varies (`npx
- * quorate`).
+ * Wraps help text to 80 columns. It handles prose, indented commands, and indented rows that have a
+ * label and a description. The text cannot be wrapped in advance, because the program's name may be
+ * `quorate` or something longer, such as `npx quorate`.
  */
 export function wrapHelp(text: string): string {
   return text

@@ -6,6 +6,7 @@ import type { ArchiveTarget } from "../target.ts";
 
 /** The cluster that is being archived. Its methods fail with a `RequestError` or a `BackupError`. */
 export interface ArchiveSource {
+  /** Reads the log entries that follow the log position `after`. */
   read(after: LineagePosition | null, signal: AbortSignal): Promise<ReadEntriesReply>;
   /** Saves a backup to a local file, which exists until `use` has finished. */
   withBackup<T>(
@@ -17,7 +18,7 @@ export interface ArchiveSource {
 /** A monotonic clock. The archiver does not use its host's wall clock. */
 export interface ArchiverClock {
   nowMs(): number;
-  /** Rejects with the signal's reason. */
+  /** Rejects with `signal.reason` if the signal is aborted. */
   sleep(durationMs: number, signal: AbortSignal): Promise<void>;
 }
 
@@ -33,8 +34,8 @@ export interface WriterProcess {
 /** The archiver's progress and counters, which it publishes at `/metrics`. */
 export interface ArchiveProgress {
   /**
-   * The archive can restore every write that was acknowledged before this time on the
-   * {@link ArchiverClock}.
+   * A time on the {@link ArchiverClock}. Every write acknowledged before then can be restored from
+   * the archive.
    */
   upToDateAtMs: number;
   revision: number;

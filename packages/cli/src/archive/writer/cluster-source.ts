@@ -28,9 +28,10 @@ const SMALL_REPLY_BYTES = 65_536;
 const LEADER_SEARCH_PAUSE_MS = 5000;
 
 /**
- * Reads log entries and full backups from a live cluster, for the archiver. If the first node's
- * reply lacks the entries or the leader's time, a read asks another node. That node's reply is used
- * only if both replies have the same `origin`, which is the cluster's unique id.
+ * Reads log entries and full backups from a live cluster, for the archiver. A read may need a
+ * second node: the node that replies may have compacted the entries away, or be unable to report
+ * the time on the leader's clock. The second reply is used only if both have the same `origin`,
+ * which is the cluster's unique id.
  */
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraTimeoutMs = 0;

@@ -42,9 +42,9 @@ export class FullBackups {
   #lastSegmentIndex: LogIndex;
   /**
    * The value of `progress.suspectedLosses` when the archive was last checked. That counter rises
-   * whenever archived objects may have been lost, for example after a failed storage request, so a
-   * different value means that a new check is due. Null until the first check, which also verifies
-   * the backup left by the previous archiver.
+   * whenever archived objects may have been lost, for example after a failed storage request. If it
+   * has risen, a new check is due. Null until the first check, which also verifies the backup left
+   * by the previous archiver.
    */
   #suspectedLossesAtLastCheck: number | null = null;
 

@@ -44,9 +44,9 @@ export async function listLineage(
   const fullBackups = await listFulls(target, folder);
   const newestBackupIndex = fullBackups.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
-  // Start one group earlier, because the index ranges of groups can overlap. After a new archiver
-  // has taken over, the old one may still have started a group at an index that lies inside the new
-  // archiver's group.
+  // A group is named after the log index at which it starts. List one more group before the group
+  // that covers the newest backup, because groups can overlap. That happens when an archiver is
+  // replaced, but still creates a group within the index range that its successor is writing.
   const firstGroupPosition = Math.max(
     0,
     groups.findLastIndex((group) => group <= newestBackupIndex) - 1,
@@ -113,10 +113,9 @@ export async function readHeader(
 }
 
 /**
- * The highest fork number in the archive for `origin`. A lineage's folder is named after an origin
- * and a fork number. The origin is an id that the cluster gets anew with each restore or recovery.
- * The fork number increases when the origin is unchanged, but the cluster's log has diverged from
- * the archive.
+ * The highest fork number among the archive's folders for `origin`. An origin is an id that the
+ * cluster gets anew with each restore or recovery. If the cluster's log diverges from the archive
+ * without a new origin, archiving continues in a new folder with the next fork number.
  */
 export async function lastForkNumber(
   target: ArchiveTarget,

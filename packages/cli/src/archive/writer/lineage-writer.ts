@@ -20,8 +20,8 @@ const RETENTION_EVERY_MS = 600_000;
  */
 export interface Lineage {
   /**
-   * The first reply that the archiver got from this lineage. The cluster id and origin id in it
-   * identify the lineage.
+   * The first reply that the archiver got from this lineage. It identifies the lineage by two ids:
+   * the cluster id, and the origin id, which changes with each restore or recovery.
    */
   readonly firstReply: ReadEntriesReply;
   readonly name: string;
@@ -85,7 +85,8 @@ export async function writeLineage(
       },
     );
   } finally {
-    // Release the claim. If this fails, the next archiver merely waits for the claim to time out.
+    // Release the claim: `true` makes this last renewal mark it as released. If that fails, the
+    // next archiver merely waits for the claim to time out.
     await claim.renew(true).catch(() => undefined);
   }
 }
@@ -134,8 +135,8 @@ async function archiveClaimedLineage(
         const newestBackup = fullBackups.baseBackup;
         const { writerState } = claim;
         const retentionContext = { folder, verify, writerState, timeMs: logReader.timeMs };
-        // If there is no usable full backup, delete only this lineage's expired data, to make room
-        // for one. Older lineages are kept until that backup is stored.
+        // Without a usable full backup, delete only this lineage's expired data, which makes room
+        // for a new backup. Older lineages are kept until the new backup is stored.
         if (newestBackup === null) await deleteExpiredParts(ports, retentionContext, signal);
         else await deleteExpired(ports, { ...identity, ...retentionContext, newestBackup }, signal);
       });
@@ -169,9 +170,9 @@ async function archiveClaimedLineage(
 }
 
 /**
- * Throws if this archiver no longer writes to the newest fork of the lineage. An archiver that sees
- * the cluster's log diverge from the archive continues in a new folder, called a fork. Another
- * archiver may have done that before this archiver noticed the divergence.
+ * Throws if another archiver has started a newer fork of this lineage. A fork is a new folder, in
+ * which an archiver continues after it finds that the cluster's log has diverged from the archive.
+ * Another archiver may find the divergence before this one does.
  */
 async function requireNewestFork(
   ports: ArchiverPorts,

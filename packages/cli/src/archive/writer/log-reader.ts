@@ -82,8 +82,8 @@ export class LogReader {
   #isRevisionExact = false;
 
   /**
-   * @param onGap is called when unread entries were lost to log compaction, with the index after
-   * which reading continues.
+   * @param onGap is called when unread entries were lost to log compaction. It receives the index
+   * of the last skipped entry.
    */
   constructor(
     ports: ArchiverPorts,

@@ -43,7 +43,7 @@ export async function serveMetrics(address: Address, text: () => string): Promis
       cause,
     });
   });
-  // A failed accept must not end the archiver.
+  // Ignore errors in accepting a connection, which would otherwise crash the archiver.
   server.on("error", () => undefined);
   return { [Symbol.dispose]: () => server.close().closeAllConnections() };
 }

@@ -14,7 +14,7 @@ import { isSameLineage } from "./log-reader.ts";
 
 /** Where an archiver continues an archive that earlier archivers have written. */
 export interface Resumption {
-  /** The cluster's reply to the last log read made during the search. */
+  /** The reply to the last log read that {@link findResumption} sent to the cluster. */
   readonly reply: ReadEntriesReply;
   /**
    * The archived backups and log segments of this lineage. A lineage is the cluster's history since
@@ -24,8 +24,9 @@ export interface Resumption {
   /** The contents of the archive's `head` object, which records how far this lineage is archived. */
   readonly head: SegmentHeader | null;
   /**
-   * The position to continue from. Null if the cluster's log does not connect to anything in the
-   * archive.
+   * The position to continue from, or null if the cluster's log does not connect to anything in the
+   * archive. `followsGap` is true if the position is that of a full backup, so the entries just
+   * before it are not archived.
    */
   readonly resumeFrom: { readonly position: LineagePosition; readonly followsGap: boolean } | null;
 }

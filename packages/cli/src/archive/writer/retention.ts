@@ -1,9 +1,9 @@
 /**
  * Deletes expired full backups and log segments from the archive. The archive has one folder per
  * lineage: a cluster's history from one restore or recovery to the next.
- * Expiry is measured by the lineage's age, not by the date. The age is a stopwatch that uses a
- * monotonic clock, and runs only while the archive is up to date. So neither a wrong wall clock nor
- * an outage can make anything expire.
+ * Expiry does not depend on the date. Each lineage has an age counter, `ageMs`, which advances with
+ * a monotonic clock, and only while the archive is up to date with the cluster. So neither a wrong
+ * wall clock nor an outage can make anything expire.
  */
 import type { LogIndex, OriginId } from "@quorate/wire";
 import {
@@ -20,14 +20,15 @@ import { readHeader } from "./lineage-listing.ts";
 import { claimName, listClaimGenerations, type WriterState } from "./writer-claim.ts";
 
 /**
- * A mark records which log index had been archived at a given age. This many marks are recorded per
- * retention period, so data may outlive the period by one interval between marks.
+ * The number of marks per retention period. A mark is a pair `[ageMs, index]`: at that age, the log
+ * had been archived up to that index. Data expires one mark at a time, so it may be kept for up to
+ * 1/50 of the period longer than required.
  */
 const MARKS_PER_RETENTION = 50;
 
 /**
- * Adds `elapsedMs` to the lineage's age, and periodically records a mark: the age and the archived
- * `index`. All backups below that index were taken before the mark.
+ * Adds `elapsedMs` to the lineage's age, and periodically records the age and the archived `index`
+ * as a mark. Once that mark is older than the retention period, so is every backup below its index.
  */
 export function recordAge(
   writerState: WriterState,
@@ -97,8 +98,9 @@ export async function deleteExpiredParts(
     writerState.marks[lastExpiredMarkPosition(writerState, retentionMs)] ?? [];
   const expired = (await listFulls(target, folder)).filter(({ index }) => index < cutoffIndex);
   for (const oldestKeptBackup of expired.toReversed()) {
-    // Older data may be deleted only if `oldestKeptBackup` is intact. The oldest backup needs no
-    // such check: only segments precede it, and they are useless without an earlier backup.
+    // Older data may be deleted only if `oldestKeptBackup` is intact. The check is skipped if that
+    // is the archive's first backup. Only log segments precede the first backup, and they are
+    // useless without an earlier backup.
     if (oldestKeptBackup !== expired[0] && !(await verify(oldestKeptBackup))) continue;
     if ((await deleteBefore(ports, folder, oldestKeptBackup, signal)) > 0) {
       log(
@@ -116,8 +118,9 @@ function isPredecessor(name: string, { history: lineage, replaces }: RetainedLin
 }
 
 /**
- * Deletes a superseded lineage, unless it was written to within the retention period. Recent writes
- * are possible: after a test restore, the original cluster keeps running.
+ * Deletes a superseded lineage, unless it was written to within the retention period. A superseded
+ * lineage may still be in use: if a backup was restored only as a test, the original cluster keeps
+ * running and archiving.
  */
 async function deleteLineageIfExpired(
   ports: ArchiverPorts,

@@ -59,9 +59,8 @@ export class SegmentWriter {
   readonly #ports: ArchiverPorts;
   readonly #context: SegmentWriterContext;
   /**
-   * Segments are stored in groups, with one subfolder for each group. This is the group that is
-   * being written: its subfolder's name, its segment count, and the range of its entries'
-   * timestamps.
+   * The group of segments that is being written. Each group has its own subfolder, which is named
+   * after the group's first log index.
    */
   #currentGroup = {
     name: 0 as LogIndex,
@@ -239,9 +238,9 @@ export class SegmentWriter {
     // Only time during which the archive is up to date counts towards a backup's retention period.
     // A long interval between two catch-ups means an outage, so cap the interval.
     const upToDateMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
-    // `recordAge` starts the retention period of the backups whose index is below `index`. An idle
-    // cluster stays at the index of its last full backup, so add one, or that backup would never
-    // age.
+    // `recordAge` starts the retention period only for backups strictly below `index`. An idle
+    // cluster stays at the index of its last full backup, so that backup would never age. In that
+    // case, pass `baseIndex + 1` to include it.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
     recordAge(this.#context.claim.writerState, retentionMs, upToDateMs, index);
     this.#lastCaughtUpAtMs = caughtUpAtMs;

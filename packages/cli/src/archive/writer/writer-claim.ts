@@ -1,10 +1,11 @@
 /**
- * How often an archiver renews its claim, which is an advisory lock on one archive folder. The
- * claim belongs to the archiver that created the `writer/GENERATION` object with the highest
- * number. That archiver rewrites the object as a heartbeat. A cluster gets a new folder after each
- * restore or recovery.
- * The claim only avoids duplicate work. An archiver that has lost it without noticing is harmless:
- * it adds only committed entries and backups, and deletes only expired data.
+ * How often an archiver renews its claim, which is an advisory lock on one archive folder. (A
+ * cluster gets a new folder after each restore or recovery.)
+ * To take the claim, an archiver creates the object `writer/N` in the folder, where N is the next
+ * generation number. The highest generation holds the claim, and its archiver rewrites the object
+ * as a heartbeat.
+ * The claim only avoids duplicate work. An archiver that has lost the claim without noticing is
+ * harmless: it adds only committed entries and backups, and deletes only expired data.
  */
 import type { LineagePosition } from "@quorate/wire";
 
@@ -20,18 +21,21 @@ const POLL_MS = 1000;
 /** The state that an archiver saves in its claim, for the next archiver to continue from. */
 export interface WriterState {
   /**
-   * The cluster's last recorded log position, including its epoch. An epoch is one leader's time in
-   * office, and has a random id. This epoch is at least as new as any archived data. The next
-   * archiver sends the position to the cluster. A cluster whose history lacks the epoch has
+   * The latest log position that the archiver has seen in the cluster. It includes the epoch: a
+   * random id for one leader's term. No archived data comes from a later epoch. The next archiver
+   * sends this position to the cluster. If the cluster does not know the epoch, its history has
    * diverged from the archive.
    */
   seen: LineagePosition | null;
   /**
-   * The total time for which the archive has been kept up to date, by the archivers' monotonic
-   * clocks. Retention is measured against it.
+   * The total time that archivers have spent keeping this archive up to date, by their monotonic
+   * clocks. The retention period is counted in this time, not in wall-clock time.
    */
   ageMs: number;
-  /** Earlier values of `ageMs`, each with the log index archived by then, oldest first. */
+  /**
+   * Periodic samples of `ageMs` and the last archived log index, oldest first. They show which
+   * entries are older than the retention period.
+   */
   marks: (readonly [ageMs: number, index: number])[];
 }
 
@@ -40,6 +44,7 @@ interface ClaimRecord {
   /** Counts the heartbeats, so that each one changes the stored object. */
   readonly beat: number;
   readonly isReleased: boolean;
+  /** The state for the next archiver. */
   readonly notes: WriterState;
 }
 
@@ -135,9 +140,10 @@ export class WriterClaim {
   }
 
   /**
-   * Call before writing to the archive. `seen` is the cluster's position when the data was read.
-   * Renews the claim if the stored claim does not have that position's epoch yet. Also renews it if
-   * the last renewal is so old that another archiver may have taken over.
+   * Renews the claim if necessary, and must be called before writing data to the archive. A renewal
+   * is necessary if `seen` has a newer epoch than the stored claim, or if the last renewal is so
+   * old that another archiver may have taken over.
+   * @param seen The cluster's log position when the data was read.
    */
   async renewIfNeeded(seen?: LineagePosition): Promise<void> {
     const { writerState } = this;

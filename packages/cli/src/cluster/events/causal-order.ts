@@ -2,7 +2,11 @@ import type { NodeId } from "@quorate/wire";
 
 import type { CausalLinks } from "./event-causes.ts";
 
-/** Where an event happened, and how it is connected to others. */
+/**
+ * Where an event happened, and its causal links to other events. Links are expressed as facts, such
+ * as "n3 is a candidate in term 8". An event that establishes a fact is a cause of the events that
+ * require that fact.
+ */
 export interface EventOrigin extends CausalLinks {
   /** Null for an observation about the whole cluster. */
   readonly node: NodeId | null;
@@ -34,8 +38,8 @@ interface Causes<T> {
 
 /**
  * Moves each cause in front of its effects, and otherwise keeps the order. The occurrences of each
- * node must already be in the order in which they happened on that node. A cause that moves takes
- * the time of its effect, because it cannot have happened later.
+ * node must already be in the order in which they happened on that node. A moved cause gets the
+ * timestamp of its effect, because the cause cannot have happened later.
  */
 export function inCausalOrder<T extends Occurrence>(occurrences: readonly T[]): T[] {
   const causes = findCauses(occurrences);

@@ -36,8 +36,8 @@ export const OBSERVED_FACTS = {
 } as const;
 
 /**
- * The causal links of an event on `node`. An event from an older release may lack a detail. A fact
- * that is built from a missing detail matches no other event.
+ * The causal links of an event on `node`. An event from an older release may lack a field of
+ * `details`. The fact's key then contains "undefined", and links to no other event.
  */
 export function causalLinks(node: NodeId, event: NodeEvent): CausalLinks {
   return electionLinks(node, event) ?? replicationLinks(node, event) ?? lifecycleLinks(node, event);
@@ -97,8 +97,9 @@ function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks 
 }
 
 /**
- * The links of a role change that ends an election campaign. The candidate either heard from a
- * leader or of a higher term (see `followerLinks`), or was refused by a majority of voters.
+ * The links of a role change that ends an election campaign. A campaign ends when the candidate
+ * hears from a leader or learns of a higher term (see `followerLinks`). It also ends when a
+ * majority of voters refuse.
  */
 function campaignEndLinks(node: NodeId, event: NodeEvent): CausalLinks {
   const { from, previousTerm: term, refusedBy } = event.details;

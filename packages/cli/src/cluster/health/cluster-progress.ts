@@ -42,7 +42,7 @@ export function haveRejoined(
   return brokenLinks.length === 0 && replying.every(isWorking);
 }
 
-/** How many entries a node under load may be missing, or have yet to apply, at any moment. */
+/** How many entries a node may lag behind the commit index under normal load. */
 const NORMAL_LAG_MAX_ENTRIES = 1_000;
 
 /**

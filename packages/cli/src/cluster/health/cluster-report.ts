@@ -98,8 +98,8 @@ function withHighestTerm(statuses: readonly NodeStatus[]): NodeStatus | null {
 }
 
 /**
- * Counts the voters, and finds those that a partition leaves without a majority. `together` is the
- * number of running voters on the partition's largest side.
+ * Counts the voters, and finds those that a partition leaves without a majority.
+ * `votersOnLargestSide` counts only running voters.
  */
 function countVoters(
   ids: ReadonlySet<NodeId>,
@@ -137,8 +137,8 @@ function clusterHealth(report: Omit<ClusterReport, "health">): ClusterHealth {
  * Assesses the cluster from what its nodes report, not from its intended layout. Every command and
  * the dashboard get the cluster's health from here.
  * @param knownLagging The lagging voters. By default they are read from the leader's status. Pass
- * them when predicting the cluster's health with its leader down, since there is then no such
- * status.
+ * them when predicting the effect of losing the leader, because `observations` then lacks the
+ * leader's status.
  */
 export function reportCluster(
   observations: readonly NodeObservation[],

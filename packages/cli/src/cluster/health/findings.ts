@@ -44,8 +44,8 @@ export interface Cause {
 }
 
 /**
- * A problem, with `reasons` for `quorate status` and `cause` for `quorate why`. Either is absent if
- * that command does not report it.
+ * One problem of the cluster. `quorate status` prints its `reasons`, and `quorate why` prints its
+ * `cause`. A field is absent if its command does not report this problem.
  */
 interface Finding {
   /** Why the cluster is not healthy: short, and without final punctuation. */
@@ -55,8 +55,9 @@ interface Finding {
 }
 
 /**
- * The order in which causes are listed. `quorumLost`, which advises a recovery, is last: bringing
- * the members back is preferable, because it loses no data.
+ * The order in which causes are listed, by their code. `aimedFault` is an injected fault, and
+ * `lateVolume` concerns a node whose data volume was not mounted in time. `quorumLost` is last
+ * because its remedy is a recovery. It is better to bring the members back, which loses no data.
  */
 const CAUSE_RANKS = {
   mixedClusters: 0,
@@ -122,8 +123,8 @@ export function statusesIn({ nodes }: UnassessedReport): NodeStatus[] {
 function collectFindings(facts: UnassessedReport): Finding[] {
   const members = memberNodes(facts);
   // A non-member's problems do not make the cluster unhealthy, so its `reasons` are dropped. The
-  // only non-members that do count are reported by `runningFormerMembers`: they could serve clients
-  // from outdated data.
+  // exception is a former member that is still running, and could serve outdated data to clients.
+  // `runningFormerMembers` reports that case.
   const perNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
     facts.nodes.flatMap((node) =>
       [find(node)]
@@ -179,8 +180,8 @@ function missingNodes(
   const nodes = candidateNodes.filter((node) => statusOf(node) === null);
   if (nodes.length === 0) return [];
   const commands = repairCommands(nodes);
-  // While a node replays its log, the slow commands of an embedded application can keep it from
-  // replying.
+  // A node that is replaying its log may be too busy to reply, if it runs an embedded application
+  // with slow commands.
   const replayHint = nodes.some(({ health }) => health === "silent")
     ? "if a silent node's log says that it is replaying entries, wait; otherwise "
     : "";
@@ -210,7 +211,7 @@ function missingNodes(
   ];
 }
 
-/** The problem of a node that replies. */
+/** Finds what is wrong, if anything, with a node that has answered the status request. */
 function findNodeProblem(node: NodeReport): Finding {
   const { id, health, term, note } = node;
   const { storageLoss, storageShortage } = statusOf(node) ?? {};
@@ -298,7 +299,7 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport
       node.role !== "leader" &&
       !HEALTH_REPORTED_ELSEWHERE.has(node.health),
   );
-  // A node that is campaigning has given up on its leader, although it may still name it.
+  // A campaigning node counts as leaderless, even if its `leaderId` still names the old leader.
   const isLeaderless = ({ role, leaderId }: NodeReport): boolean =>
     role !== "follower" || leaderId === null;
   const staleFollowers = unreported.filter(
@@ -402,9 +403,9 @@ function cutLinks(facts: UnassessedReport): Finding[] {
 function degradedLinks(nodes: readonly NodeReport[]): Finding {
   const affectedNodes = nodes.filter((node) => {
     const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
-    // A link fault that was injected with an AimFault request appears in both `faults` and
-    // `aimedFaults`. `injectedFaults` already reports everything in `aimedFaults`, so skip such a
-    // node here.
+    // `faults` lists all fault rules on a node's links. `aimedFaults` lists the faults that were
+    // injected into this particular node, which `injectedFaults` reports. A link fault can be in
+    // both lists, so skip such a node here to avoid a duplicate.
     return (
       faults.some(({ dropRate }) => dropRate < 1) &&
       !aimedFaults.some(({ kind }) => kind === "link")

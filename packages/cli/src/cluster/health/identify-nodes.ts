@@ -3,7 +3,7 @@ import { describeClusters, distinctClusters } from "@quorate/wire";
 
 import { type NodeObservation, statusOf } from "./node-health.ts";
 
-/** A cluster's members, and the observation of each node. */
+/** A cluster's members, and the result of querying each node. */
 export interface IdentifiedNodes {
   /**
    * The member list according to the leader with the highest term or, without a leader, the node
@@ -61,8 +61,8 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
 }
 
 /**
- * Ignores connection refusals by nodes without data. Such a node refuses every peer, so its refusal
- * does not indicate a problem with `node`.
+ * Clears the refusals that `node` reports from peers that have no data yet. Such a peer refuses all
+ * connections from other nodes, so its refusal does not indicate a problem with `node`.
  */
 function withoutRefusalsBy(
   idsWithoutData: readonly NodeId[],
@@ -114,10 +114,10 @@ function markAsOtherCluster(
 }
 
 /**
- * Marks nodes as unreachable if their data is from before a restore or recovery. Each restore gives
- * the cluster's data a new `origin` id, and up-to-date nodes list the earlier ids in `replaces`.
- * The outdated nodes must not count, even if they are the majority and have a leader and a higher
- * term.
+ * Marks nodes as unreachable if a restore or recovery has replaced their data. Each restore gives
+ * the cluster's data a new `origin` id, and the restored nodes list the earlier ids in `replaces`.
+ * Nodes with a replaced id must not count, even if they are the majority and have a leader and a
+ * higher term.
  */
 function markSupersededNodes(nodes: readonly NodeObservation[]): NodeObservation[] {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
@@ -142,9 +142,11 @@ function newestMembers(nodes: readonly NodeObservation[]): readonly MemberStatus
 }
 
 /**
- * Ranks observations that have the same node ID; the highest is used. 3: the node replied. 2: a
- * process with that ID replied, but its peers have banned it. 1: no reply, but the local process's
- * state is known. 0: nothing is known.
+ * Ranks an observation. If several have the same node ID, the one with the highest rank is used.
+ * - 3: the node replied.
+ * - 2: a process with that ID replied, but its peers have excluded it from the cluster.
+ * - 1: there was no reply, but the state of the local process is known.
+ * - 0: nothing is known.
  */
 function observationRank(node: NodeObservation): number {
   const status = statusOf(node);

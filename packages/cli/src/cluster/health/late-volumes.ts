@@ -36,9 +36,9 @@ export function withVolumeNote(
     const remedy = hasLeader
       ? "if it is the right one, stop the node, empty its data directory, and start it again"
       : `start the node on the disk that has the data of ${successor}, so that it votes again`;
-    // The note cannot say whether the node runs on the right disk. Its outdated data may be on the
-    // mounted volume. Or the volume may be unmounted, and the outdated data be on the root disk,
-    // under the mount point.
+    // The note asks the operator to check the mount, because the old data can be in two places. It
+    // may be on the correct, mounted volume. Or the volume is not mounted, and the data is in the
+    // mount point's directory on the root disk.
     const note = `runs on old data of ${node.id}, which ${successor} replaced. Check which disk is mounted: ${remedy}`;
     return { ...node, note };
   }

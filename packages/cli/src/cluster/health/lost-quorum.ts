@@ -63,8 +63,8 @@ export function withoutRemedy(refusal: string): string {
 
 /**
  * Marks a local node that `quorate recover` has dropped from the membership. The node is still in
- * the local cluster's node list, but can be neither started nor replaced, only removed. The
- * leader's `replaces` list is empty unless the cluster has been recovered or restored.
+ * the local cluster's node list, but can be neither started nor replaced, only removed. A non-empty
+ * `leader.replaces` shows that a recovery or restore has replaced an earlier cluster.
  */
 export function markIfDroppedByRecovery(node: NodeReport, leader: NodeStatus | null): NodeReport {
   const isDown = node.localState === "down" && node.health !== "replaced";

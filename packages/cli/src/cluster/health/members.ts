@@ -25,8 +25,8 @@ export interface ReportedMember {
   /** Null if the member was not queried, or no node in the report has this id. */
   readonly health: NodeHealth | null;
   /**
-   * The member's replication status as the reporting node sees it. Null for the reporting node
-   * itself, or if that node is not the leader.
+   * The member's replication status, as seen by the node that supplied the member list
+   * (`reportedBy`). Null for that node itself, or if that node is not the leader.
    */
   readonly peer: PeerStatus | null;
   readonly note: string;
@@ -102,7 +102,10 @@ export function promotionProgress(report: ClusterReport, id: NodeId): PromotionP
   }
 }
 
-/** Whether a leader other than this node has committed a configuration without it. */
+/**
+ * Whether the leader has committed a configuration without `id`. False while `id` itself is the
+ * leader.
+ */
 export function isRemoved(report: ClusterReport, id: NodeId): boolean {
   const leader = leaderStatus(report);
   if (leader === null || leader.nodeId === id) return false;

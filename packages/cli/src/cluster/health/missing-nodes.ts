@@ -72,8 +72,8 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
 }
 
 /**
- * Whether a `quorate recover` has started but not finished. Such a recovery has taken a node out of
- * the old cluster, and that node reports `isSealed`.
+ * Whether a `quorate recover` has started but not finished. A node reports `isSealed` once that
+ * command has taken it out of the old cluster.
  */
 export function isRecovering(nodes: readonly NodeReport[]): boolean {
   return nodes.some(({ waiting }) => waiting?.isSealed === true);

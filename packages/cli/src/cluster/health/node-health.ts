@@ -52,8 +52,9 @@ export interface NodeObservation {
    */
   readonly waiting?: WaitingStatus;
   /**
-   * Present if the node's data is from before a restore or recovery, and says whether it is still
-   * running. It is then not a member, so `answer` has no status.
+   * Present if the node's data is from before a restore or recovery of the cluster. The value says
+   * whether the node's process is still running. Such a node is not a member, so `answer` has no
+   * status.
    */
   readonly replaced?: "running" | "stopped";
   /** The path of the node's data directory. Present only for a local node whose last start failed. */
@@ -64,15 +65,15 @@ export interface NodeObservation {
  * A node's health. The values that are not self-explanatory:
  * - `starting`: its process is running, but still loading its data.
  * - `waiting`: it has no data, and waits for `quorate init` or to be admitted.
- * - `minority`: cut links leave it on a side without a majority, or it is a leader that does not
- * hear from a majority.
+ * - `minority`: it is on the minority side of a partition, or it is a leader that does not hear
+ * from a majority.
  * - `stale leader`: it acts as leader, but a leader of a higher term exists.
  * - `retired`: it knows that it was removed from the cluster.
  * - `refused`: its peers reject it, because its data directory is not the one they knew.
  * - `lost data`: it has run before and its data is gone, so it cannot rejoin under its id.
  * - `lost files`: its files were deleted or replaced while it was running.
  * - `replaced`: its data is from before a restore or recovery of the cluster.
- * - `lagging`: a voter that follows the leader, but is not keeping up with its log.
+ * - `lagging`: a voter that follows the leader, but is not keeping up with the leader's log.
  */
 export type NodeHealth =
   | "ok"
@@ -140,9 +141,9 @@ export function hasInjectedFaults(node: NodeObservation): boolean {
 
 /**
  * Why this node's peers refuse its connections, with the remedy; null if they do not.
- * Both ends of a refused connection report the same refusal, so the refused end has to be inferred.
- * The leader and its followers are assumed to be the ones that refuse. Without a leader, a node
- * counts as refused if most of its connections report a refusal.
+ * When one node refuses another, both report the same message, without saying who refused whom.
+ * This function assumes that the leader and its followers are never the refused side. If there is
+ * no leader, a node counts as refused when most of its connections report a refusal.
  */
 function refusalReason(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
@@ -270,7 +271,10 @@ function healthyNote(node: NodeObservation, leader: NodeStatus | null): string {
   return shortage === null ? memberNote(node.id, leader) : `snapshot postponed: ${shortage}`;
 }
 
-/** `43 %: loading its snapshot`, or what a node without data waits for. */
+/**
+ * Describes a node that is not serving yet: its startup progress, such as `43 %: loading its
+ * snapshot`, or, if it has no data, what it is waiting for.
+ */
 function describeStart({ starting = null, waiting }: NodeObservation): string {
   if (waiting !== undefined) return waiting.text.replace(/^is /u, "");
   return starting === null ? "" : `${starting.percent} %: ${starting.doing}`;

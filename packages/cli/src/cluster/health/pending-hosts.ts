@@ -23,8 +23,8 @@ export function describePendingHosts(
     if (advertisedAddress === undefined || advertisedAddress === address || isReachable(address)) {
       return [];
     }
-    // The new address need not have replied if it is one of the configured endpoints. This command
-    // may simply not have connected to it yet.
+    // Trust the new address if a node replied there. Also trust it if it is a configured endpoint,
+    // because this command may simply not have connected to it yet.
     const hasMoved = isReachable(advertisedAddress) || target.endpoints.includes(advertisedAddress);
     return hasMoved
       ? [`${id} has moved to ${advertisedAddress}, but is still a member at ${address}`]

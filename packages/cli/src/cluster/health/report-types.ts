@@ -20,7 +20,7 @@ export interface NodeReport extends NodeObservation {
   readonly term: Term | null;
   readonly commitIndex: LogIndex | null;
   readonly lastLogIndex: LogIndex | null;
-  /** How far its commit index is behind the highest that any node reports. */
+  /** How many entries this node's commit index is behind the highest commit index of any node. */
   readonly behind: number | null;
   /** Last index of its latest snapshot; 0 if it has none. */
   readonly snapshotIndex: LogIndex | null;
@@ -36,8 +36,8 @@ export interface NodeReport extends NodeObservation {
    */
   readonly isQuorumLost?: boolean;
   /**
-   * True for a node of a local cluster if it is down and `quorate recover` has rebuilt the cluster
-   * without it.
+   * Whether this node is down, and `quorate recover` has rebuilt the cluster without it. Set only
+   * for a local cluster.
    */
   readonly isDroppedByRecovery?: boolean;
 }
@@ -76,7 +76,7 @@ export interface ClusterReport {
    * majority does not count.
    */
   readonly leader: NodeReport | null;
-  /** The leader's term or, without a leader, the highest. */
+  /** The leader's term. If there is no leader, the highest term of any node. */
   readonly term: Term | null;
   /**
    * The highest term of any node. With pre-vote disabled, a partitioned voter can raise it above
@@ -101,9 +101,9 @@ export interface ClusterReport {
   /** Missing connections between otherwise working voters, apart from injected cuts. */
   readonly brokenLinks: readonly LinkCut[];
   /**
-   * How many more nodes, chosen arbitrarily, can fail before the cluster loses its quorum; negative
-   * if it already has. Nodes that lag, or can neither vote nor store entries, count as failed.
-   * During a membership change, the old voters must keep a majority too.
+   * How many more node failures the cluster can survive, whichever nodes fail. Negative if quorum
+   * is already lost. Nodes that lag, or can neither vote nor store entries, count as failed. During
+   * a membership change, the old voters must keep a majority too.
    */
   readonly lossesSafe: number;
   /**

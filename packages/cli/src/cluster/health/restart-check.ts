@@ -13,8 +13,8 @@ import type { ClusterReport } from "./report-types.ts";
 export class RestartCheck {
   /**
    * The index that every member must reach to count as caught up. It is set to the leader's commit
-   * index when a report first shows no faults, and is cleared by any fault. In between it stays
-   * fixed, because under load the members would never all reach a moving target.
+   * index when a report first shows no faults, and is cleared by any fault. It does not follow
+   * later commits, because under load the members would never all reach a moving target.
    */
   #targetIndex: LogIndex | null = null;
 
@@ -55,9 +55,9 @@ function pendingLeaderWork(leader: NodeStatus): string[] {
 }
 
 /**
- * Lists missing connections between voters. The health report tolerates these on a node that has
- * just started, but this check does not. The leader may be restarted next, and the other voters
- * then need these connections for the election.
+ * Lists missing connections between voters. The health report ignores missing connections on a node
+ * that has just started, but this check does not. The leader may be restarted next, and the other
+ * voters must then reach each other to hold an election.
  */
 function missingVoterLinks(members: readonly NodeStatus[], leader: NodeStatus): string[] {
   const voters = new Set(leader.members.filter(({ voter }) => voter).map(({ id }) => id));

@@ -20,7 +20,7 @@ export interface SecurityWarning {
 export interface SecurityReport {
   readonly mode: SecurityStatus["mode"];
   readonly isAuthEnabled: boolean;
-  /** Whether the nodes hide most of their status from this user. */
+  /** Whether the status is redacted: the nodes hide most of it from this user. */
   readonly isReduced: boolean;
   readonly warnings: readonly SecurityWarning[];
 }
@@ -29,7 +29,10 @@ interface NodeSecurity extends SecurityStatus {
   readonly id: NodeId;
 }
 
-/** Null if no node reports its security settings, because none replies or all run version 0.1. */
+/**
+ * Summarizes the nodes' security settings. Returns null if no node replies, or if all run version
+ * 0.1, which does not report these settings.
+ */
 export function reportSecurity({ nodes }: ClusterReport, nowMs: number): SecurityReport | null {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
   const nodeSecurity = statuses.flatMap(({ nodeId: id, security }) =>

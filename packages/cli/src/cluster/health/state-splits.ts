@@ -38,8 +38,9 @@ export function findStateDivergences(members: readonly NodeReport[]): Divergence
 }
 
 /**
- * A member whose `hashVersion` differs from the leader's skips the hash checks. So the absence of
- * an alarm proves nothing, and any alarm that it has is out of date.
+ * Whether `node` skips the periodic hash checks, because its version of the hash algorithm differs
+ * from the leader's. For such a node, the absence of an alarm proves nothing, and an existing alarm
+ * is out of date.
  */
 function skipsHashChecks(node: NodeReport, leader: NodeReport): boolean {
   const [nodeStatus, statusOfLeader] = [statusOf(node), statusOf(leader)];
@@ -71,8 +72,8 @@ function divergencesFromAlarms(leader: NodeReport, members: readonly NodeReport[
 }
 
 /**
- * Only nodes with equal keys have hashes that can be compared. Null if this node's hash cannot be
- * compared with any other.
+ * A grouping key: nodes that share it must have equal state hashes. It consists of the release, the
+ * applied index and the hash version. Null if this node's hash cannot be compared with any other.
  */
 function comparisonKey(node: NodeReport): string | null {
   const status = statusOf(node);
@@ -92,6 +93,10 @@ function hashOf(node: NodeReport): string | null {
   return status === null ? null : `${status.stateHash}${status.applicationHash ?? ""}`;
 }
 
+/**
+ * The node's alarm: the id of the leader whose state hash it failed to match. Null if there is no
+ * alarm.
+ */
 function mismatchedLeaderId(node: NodeReport): string | null {
   return statusOf(node)?.differsFrom ?? null;
 }

@@ -33,9 +33,10 @@ export function knowsLeader({
 }
 
 /**
- * Requests the status at `endpoint`. Through a balancer, it reconnects until a node satisfies
- * `isWanted`, and returns the last status if none does. A balancer without health checks also picks
- * dead nodes, so a connection that is accepted and then fails is retried while `mayRetry` holds.
+ * Requests the status at `endpoint`. If that may be a balancer, reconnects until a node's status
+ * satisfies `isWanted`, or else returns the last status received.
+ * A balancer without health checks may pick a dead node. The connection is then accepted, but
+ * fails. Such a failure is retried while `mayRetry` returns true.
  */
 export async function findMatchingStatus(
   client: Pick<QuorateClient, "status">,

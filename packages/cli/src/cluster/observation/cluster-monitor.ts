@@ -35,8 +35,9 @@ export class ClusterMonitor {
   readonly #listeners: Set<() => void> = new Set();
   /**
    * Set while a notification is scheduled. Listeners are notified at most once per turn of the
-   * event loop, because each builds a report, which is slow on a busy machine. With a report per
-   * update, nodes that send many updates would keep the other nodes' updates from being read.
+   * event loop, because each listener builds a report, which is slow on a busy machine. If every
+   * update caused a report, one node's flood of updates would leave no time to read the other
+   * nodes' updates.
    */
   #pendingNotification: NodeJS.Immediate | null = null;
   #isClosed = false;

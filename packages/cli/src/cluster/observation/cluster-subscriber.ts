@@ -9,8 +9,8 @@ export type NodeUpdate =
   | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
   | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
   /**
-   * `arePast`: the events happened before the subscriber first connected to the node's current
-   * process.
+   * `arePast` is true for the backlog: events from before the subscriber first connected to the
+   * node's current process.
    */
   | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
   | { readonly kind: "tick" }
@@ -28,7 +28,7 @@ interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> 
    * Returns the delay in ms before reconnecting, or null to give up. `disconnectCount` counts the
    * earlier disconnects since the last full status was received.
    */
-  readonly onDisconnect: (address: string, error: Error, failures: number) => number | null;
+  readonly onDisconnect: (address: string, error: Error, disconnectCount: number) => number | null;
   /** Called on every call of `follow`, even if the address is already followed. */
   readonly onFollow?: (address: string, member: NodeId | null) => void;
   /**

@@ -43,8 +43,8 @@ export async function fetchForwardedStatus(
 
 export interface MemberHandlers extends SubscriptionHandlers {
   /**
-   * Called in place of the stream's handlers while the member is not directly reachable. No events
-   * are reported during that time.
+   * Receives the status that another node has fetched from the member, while the member is not
+   * directly reachable. The subscription reports no states or events during that time.
    */
   onForwardedState(forwarded: ForwardedStatus): void;
 }

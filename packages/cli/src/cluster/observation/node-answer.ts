@@ -113,8 +113,9 @@ export function observeNode(
     received.kind === "answered" && local !== null
       ? checkReplyingProcess(id, local, received.status)
       : received;
-  // A local node that refuses connections may still be starting, so infer its progress. A node that
-  // accepts connections has already opened its port, even if it does not reply.
+  // A local node that refuses connections may be starting without having reported any progress yet,
+  // so infer its progress from its process. This is not needed for a node that accepts connections
+  // but does not reply, because that node has already opened its port.
   const isRefusing = answer.kind === "refused" && local !== null;
   return {
     id,

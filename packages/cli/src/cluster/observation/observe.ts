@@ -113,8 +113,8 @@ export async function observeCluster(
   });
   const deadlineMs = performance.now() + timeoutMs;
   let hasReply = false;
-  // Stop retrying once any endpoint has replied, so that a paused node does not cost a second
-  // timeout.
+  // Failed requests are retried, because a load balancer may have picked a dead node. Stop once any
+  // endpoint has replied, so that a paused node does not have to time out twice.
   const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
   const known = knownNodes(target);
   let directObservations = await observeNodes(known, async (address) => {
@@ -141,6 +141,7 @@ export async function observeCluster(
   return report;
 }
 
+/** Whether a longer timeout may help: no running node has replied, and at least one timed out. */
 function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
   const running = nodes.filter(
     ({ localState }) => localState !== "paused" && localState !== "down",
@@ -191,6 +192,10 @@ async function addRelayedStatuses(
   return (await Promise.all(probes)).includes(true) ? nodes : replaceDirectConnectionErrors(nodes);
 }
 
+/**
+ * Whether the node that sent this status also replies at its own address. Nodes are compared by
+ * `incarnation`, the unique id of their data directory.
+ */
 async function repliesDirectly(
   client: QuorateClient,
   { nodeId, incarnation, members, address }: NodeStatus,

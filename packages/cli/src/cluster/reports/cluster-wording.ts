@@ -35,8 +35,8 @@ function describeVoterCounts({
 }
 
 /**
- * Describes how many more failures the cluster tolerates, for example `2/3 up; tolerates no
- * failure`.
+ * Describes how many more failures the cluster tolerates (`lossesSafe`, negative without a quorum).
+ * For example: `2/3 up; tolerates no failure`.
  */
 export function describeFaultTolerance(report: ClusterReport): string {
   const { quorum, lossesSafe, members } = report;
@@ -96,7 +96,10 @@ function describeWaiting(report: ClusterReport): string {
   return `${summary}: ${report.reasons.join("; ")}.`;
 }
 
-/** Distinguishes an election from a leader that the followers can reach but this command cannot. */
+/**
+ * Explains why no leader was found. Either an election is in progress, or the followers still have
+ * a leader that the CLI cannot reach.
+ */
 function describeNoLeader({ nodes }: ClusterReport): string {
   const replying = nodes.filter(({ role }) => role !== null);
   const unreachableLeader = nodes.find(

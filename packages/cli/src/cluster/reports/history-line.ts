@@ -10,8 +10,9 @@ import { memberStatuses } from "./upgrade-lines.ts";
 interface HistoryExtent {
   readonly oldestRevision: number;
   readonly oldestRevisionAtMs: number | null;
-  /** Null if the node runs an older version. */
+  /** The size of the old values. Null if the node's version is too old to report it. */
   readonly bytes: number | null;
+  /** The limit that forced old values to be discarded early, or null if none did. */
   readonly shortenedBy: string | null;
 }
 

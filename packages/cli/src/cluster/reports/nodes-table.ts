@@ -33,8 +33,8 @@ function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hint
   }
   if (node.dataReplaced === true) return "down (its data is from before a restore or recovery)";
   if (node.run === null) return "never started";
-  // The reason may name the command that stopped the node. Print it unchanged: `hints.rewrite` is
-  // only for commands that we suggest to the user.
+  // The reason may name the command that stopped the node. Print that command unchanged.
+  // `hints.rewrite`, used above, adapts only the commands that we suggest running next.
   if (node.run.lastExit !== null) return `down (${node.run.lastExit.reason})`;
   return node.pidRecycled ? "down (its pid was reused)" : "down (exited unexpectedly)";
 }

@@ -49,8 +49,8 @@ export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
 const numberCell = (value: number | null): string => (value === null ? "-" : String(value));
 
 /**
- * A voter's Raft role. For other members it shows the kind of membership, such as "learner", which
- * says more than "follower".
+ * The text of the ROLE column. A voter shows its Raft role. Any other member shows its kind of
+ * membership, such as "learner", since its Raft role would just be "follower".
  */
 function roleCell({ role, memberRole }: NodeReport): string {
   if (memberRole === null || memberRole === "voter") return role ?? "-";

@@ -19,8 +19,8 @@ export function memberStatuses({ nodes, members }: ClusterReport): NodeStatus[] 
 }
 
 /**
- * Includes the newest data format that the node supports, because different builds can share a
- * version number.
+ * The node's software version and the newest data format that it supports. The format tells apart
+ * different builds that share a version number.
  */
 function describeVersion({ softwareVersion, newestFormat = null }: NodeStatus): string {
   return `${softwareVersion} (${newestFormat === null ? "reads only older formats" : `reads up to format ${newestFormat}`})`;
@@ -66,8 +66,8 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
   if (heldFormatVersion !== null) {
     const nextStepLabel = isMixed ? "When all run the new version" : "Next";
     const finishingIds = statuses.filter(isFinishingUpgrade).map(({ nodeId }) => nodeId);
-    // Promise a rollback only if all members replied, because `finish-upgrade` may have begun on
-    // one that is down.
+    // Say that every node can be rolled back only if all members replied. `finish-upgrade` may
+    // already have begun on a member that is down.
     const rollbackText =
       statuses.length < report.members.length
         ? "the nodes that replied can go back, unless a finish was attempted"

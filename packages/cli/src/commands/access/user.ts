@@ -71,9 +71,10 @@ async function setPassword(
 }
 
 /**
- * Revokes a certificate. The cluster accepts any serial, because an external CA may have issued it,
- * so a typo would succeed without revoking anything. This command therefore rejects a serial that
- * the built-in CA cannot have issued to the user, unless `--own-ca` is given.
+ * Revokes a certificate. The cluster lets any serial number be revoked, because the certificate may
+ * come from an external CA. A mistyped serial would therefore succeed without revoking anything. To
+ * catch that, this command rejects a serial that the built-in CA cannot have issued to the user,
+ * unless `--own-ca` is given.
  */
 async function revokeCertificate(
   context: CommandContext,
@@ -98,8 +99,9 @@ async function revokeCertificate(
 }
 
 /**
- * The output of `user get`. An unrecorded period is the time between a backup and its restore. The
- * cluster has lost its records of the certificates issued then, but still accepts them.
+ * The output of `user get`. After a restore from a backup, it includes the "unrecorded period"
+ * between the backup and the restore. The cluster has no record of the certificates issued in that
+ * period, but still accepts them.
  */
 function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
   const grantedRoles = roles.filter(({ name }) => user.roles.includes(name));
@@ -245,8 +247,8 @@ interface AddFlags
     Readonly<Partial<Record<PermissionType | "role", readonly string[]>>> {}
 
 /**
- * The permission type for each prefix. Flags that name the same prefix are merged, because a second
- * grant would replace the first.
+ * The permission type for each prefix. `--read a/ --write a/` is merged into `readwrite`, because a
+ * role keeps only the last grant for a prefix.
  */
 function permissionsByPrefix(flags: AddFlags): Map<string, PermissionType> {
   const types = new Map<string, PermissionType>();

@@ -142,8 +142,8 @@ interface SaveFlags {
 }
 
 /**
- * Error codes meaning that no quorum confirmed the backup to be up to date. `--stale` skips that
- * confirmation.
+ * The errors that occur when no quorum can confirm that the backup is up to date. `--stale` skips
+ * that confirmation.
  */
 const NO_QUORUM_CODES: ReadonlySet<string> = new Set(["noLeader", "notLeader", "leadershipLost"]);
 
@@ -237,8 +237,8 @@ function writeToStdout({ stdout, printer }: CommandContext, chunk: Uint8Array): 
 }
 
 /**
- * Whether the error means a lost quorum. Excludes nodes that wait for `quorate init`: they also
- * have no leader, but have no data to save.
+ * Whether the error means that the cluster has lost its quorum. False if the nodes are still
+ * waiting for `quorate init`: they have no leader either, but `--stale` would find no data to save.
  */
 function lacksQuorum(error: unknown): boolean {
   if (!(error instanceof CommandError) || error.remedies.includes("quorate init")) return false;

@@ -108,8 +108,8 @@ interface DirectoryReport {
 }
 
 /**
- * Why the directory could not be examined. `subject` and `verb` are the two halves of the error
- * message.
+ * Why the directory could not be examined. The error message is `subject` followed by `verb`, which
+ * holds the rest of the sentence.
  */
 type Refusal = Readonly<Record<"code" | "subject" | "verb" | "remedy", string>>;
 
@@ -119,8 +119,8 @@ const EXIT_REASONS: Readonly<Record<string, ExitReason>> = {
 };
 
 /**
- * Examines a data directory in a child process. The child runs the separate program `#lab`, which
- * includes the node's storage code.
+ * Examines a data directory in a child process. The child runs a helper program that includes the
+ * node's storage code. `#lab` is that program's import alias in package.json.
  */
 async function examineDirectory(
   subcommand: Subcommand,

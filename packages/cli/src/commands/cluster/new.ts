@@ -183,8 +183,9 @@ async function writeFiles(
     (file) => mayReplace && file.blocksUpdateIfEdited && folder.conflictsWith(file),
   );
   // The update is about to fail, and the user will then overwrite each conflicting file with its
-  // new version. A missing `belongsToUser` file may take its initial values from one of the
-  // conflicting files. So create any such file now, before those values are overwritten.
+  // new version. Files marked `belongsToUser` are generated once, for the user to edit, and may
+  // copy their initial values from a conflicting file. So create any that are missing now, while
+  // those values still exist.
   if (conflicts.length > 0) {
     for (const file of files) if (file.belongsToUser === true) folder.write(file, false);
   }
@@ -199,7 +200,10 @@ async function writeFiles(
   ];
 }
 
-/** @throws CommandError unless the folder suits the arguments. */
+/**
+ * Opens the deployment folder, and determines its platform.
+ * @throws CommandError if the folder's contents conflict with the arguments.
+ */
 function openFolder(
   request: DeploymentRequest,
   options: NewOptions,
@@ -286,7 +290,8 @@ function formatNextSteps(
     "\nThe other nodes keep running as they are. To restart them with this folder's",
     "files afterwards, run --update once more.",
   ];
-  // Manual steps are shell comments, which pasting would skip, so they are listed first.
+  // Steps that the user must do by hand are written as shell comments. Inside the pasted block they
+  // would be skipped unnoticed, so list them separately, before the block.
   const manualSteps =
     platformName === "kubernetes" ? steps.filter((step) => step.startsWith("# ")) : [];
   return [
@@ -450,8 +455,9 @@ function waitForVoterStep(adminCommand: string, { name }: PlannedNode): string {
 
 /** Formats the steps so that, when pasted into a shell, they stop at the first failure. */
 function chainSteps(steps: readonly string[]): string[] {
-  // Nodes on this machine start in the background. Avoid a subshell, so that they become jobs of
-  // the user's own shell.
+  // A step that ends in `&` starts a node on this machine in the background. Such a node should be
+  // a job of the user's own shell, so chain the steps with `&&` instead of running them in a
+  // subshell.
   if (steps.some((step) => step.endsWith("&"))) {
     return steps
       .map((step) => (step.endsWith("&") ? `{ ${step} }` : step))

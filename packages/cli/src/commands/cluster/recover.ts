@@ -49,8 +49,13 @@ interface RecoverFlags {
 const PLAN_AGAIN_HINT = "quorate recover   (prints the plan for the cluster as it is now)";
 
 /**
- * Converts a recovery error to a command error with remedies. `RecoveryErrorCode` explains the
- * codes. `retryCommand` is the suggestion to repeat the command that failed.
+ * Converts a recovery error to a command error with remedies. `retryCommand` is the suggestion to
+ * repeat the command that failed. `RecoveryErrorCode` explains all codes. The less obvious ones
+ * are:
+ * - `sealedQuorum`: there is no quorum only because an unfinished recovery took voters out of Raft.
+ * - `hidden`: this host cannot reach a member that a survivor is still connected to.
+ * - `moved`: the nodes' state no longer matches the plan.
+ * - `reserved`: it is too late to cancel, because a survivor has promised to join the new cluster.
  */
 function toCommandError(error: RecoveryError, retryCommand: string): CommandError {
   const reasonAndRemediesByCode: Readonly<
@@ -100,8 +105,8 @@ function recoveryTarget(target: Target, timeout: Timeout): RecoveryTarget {
 }
 
 /**
- * The progress text for each step. Sealing takes a surviving member out of Raft and freezes its
- * log. Founding bootstraps the recovered cluster, whose history is called a new lineage.
+ * The progress text for each step. "Sealing" means taking a surviving member out of Raft and
+ * freezing its log. "Founding the new lineage" means bootstrapping the recovered cluster.
  */
 const STEP_TEXTS: Readonly<Record<RecoveryProgress["step"], string>> = {
   sealing: "sealing the survivors",

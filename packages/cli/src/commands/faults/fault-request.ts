@@ -14,8 +14,8 @@ import {
 } from "../../target/observed-cluster.ts";
 
 /**
- * A fault and the node to inject it into. An `AimedFault` affects a single node. Examples are a
- * failing disk and a gate. A gate matches certain messages, and then holds them, drops them or
+ * A fault, and the one node to inject it into. For example, a `disk` fault makes the node's disk
+ * misbehave. A `gate` fault watches for certain messages, and then holds them, drops them or
  * crashes the node.
  */
 export interface FaultInjection {

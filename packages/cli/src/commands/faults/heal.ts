@@ -55,10 +55,9 @@ function nodesToHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
 
 async function clearFaults(client: QuorateClient, address: string): Promise<void> {
   await client.setFaults(address, [], 0);
-  // `setFaults` clears only partitions. The commands `quorate link`, `quorate disk` and `quorate
-  // gate` inject other faults, which the status lists as `aimedFaults`. `aim` is the request that
-  // injects them, and with null it clears them all. Send it only if there are any, because Quorate
-  // 0.1 does not support it.
+  // `setFaults` clears only partitions. Link, disk and gate faults are separate: the status lists
+  // them as `aimedFaults`, and `aim(null, 0)` clears them all. Quorate 0.1 does not support `aim`,
+  // so call it only if the node has such faults.
   const { aimedFaults = [] } = await client.status(address);
   if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
 }

@@ -141,11 +141,11 @@ async function printDiffsOrJson(
 }
 
 /**
- * Returns a function that finds a key's record before each change. Changes must be passed newest
- * first.
- * That record is normally the one at the previous revision. The exception is a transaction that
- * puts a key and then deletes it with an open-ended range: the record before that delete is the
- * put, at the same revision.
+ * Returns a function that, given a change, finds the key's record just before that change. The
+ * function must be called with the newest change first.
+ * The previous record is normally read at the previous revision. But one transaction can put a key
+ * and then delete it, as part of an open-ended range. The record before such a delete comes from
+ * the put, at the same revision.
  */
 function createPreviousRecordReader(
   client: QuorateClient,

@@ -72,8 +72,8 @@ async function keepAlive(
 
 /**
  * Retries a renewal for as long as the cluster is unavailable. A lease's TTL does not run down
- * during an outage, so the lease may still be alive however long this takes. Only the cluster can
- * tell.
+ * during an outage, so the lease may survive an outage of any length. Only the cluster can tell
+ * whether the lease has expired.
  */
 async function retryDuringOutage<Result>(
   { printer }: CommandContext,

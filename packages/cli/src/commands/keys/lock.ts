@@ -71,8 +71,8 @@ async function lock(
 }
 
 /**
- * Checks with one read that the cluster is reachable. Acquiring a lock or campaigning retries
- * forever, so a mistyped endpoint would otherwise hang.
+ * Checks with one read that the cluster is reachable. Call it before waiting for a lock or an
+ * election. Those waits retry forever, so a mistyped endpoint would make the command hang.
  */
 export async function requireClusterReachable(
   client: QuorateClient,

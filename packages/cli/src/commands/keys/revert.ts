@@ -43,8 +43,8 @@ After an interruption, run the command again with the --to-rev that it printed.
 `;
 
 /**
- * The preview before the confirmation prompt lists this many keys for each action. A dry run lists
- * all.
+ * How many keys the confirmation preview lists for each action (create, change, delete, skip). A
+ * dry run lists every key.
  */
 const SHOWN_KEYS_MAX = 10;
 const JSON_SKIPPED_KEYS_MAX = 1000;

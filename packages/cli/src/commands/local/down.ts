@@ -33,8 +33,8 @@ export interface StoppedNode {
 }
 
 /**
- * Finds running nodes that have no `run.json`. That file records a node's process, and is needed to
- * stop the node. So this asks those nodes for their status, and records their processes.
+ * Writes the missing `run.json` of each running node that has none. That file records a node's
+ * process, and is needed to stop the node. The process is found by asking the node for its status.
  */
 async function adoptUntrackedProcesses(cluster: LocalCluster): Promise<void> {
   const untracked = cluster

@@ -200,9 +200,9 @@ function killResultJson(
 const ROLES_TIMEOUT_MS = 500;
 
 /**
- * Waits briefly for every running node to report its role. Call it before the kill, for two
- * reasons: the output names each killed node's role, and the status streams must already be open to
- * time the failover.
+ * Waits briefly for every running node to report its role. Call this before the kill, for two
+ * reasons. First, the output shows the role that each killed node had. Second, the failover can be
+ * timed only if the monitor is already connected to the nodes.
  */
 async function waitForRoles(monitor: ClusterMonitor): Promise<void> {
   const areAllRolesKnown = (report: ClusterReport): true | null =>

@@ -44,7 +44,7 @@ function describeRunningOrPaused(node: LocalNodeReport): string {
 
 /**
  * Says whether a launched node is listening yet. `bootId` is null until the node's first handshake.
- * Only with `--no-wait` can the command get here before that handshake.
+ * The command waits for that handshake, unless `--no-wait` is given.
  */
 function describeStartState({ bootId }: RunFile): string {
   return bootId === null ? "is loading its data, and will listen" : "is listening";

@@ -94,7 +94,10 @@ interface UpOptions extends PointInTimeFlags {
   readonly secure: boolean;
   readonly fresh: boolean;
   readonly yes: boolean;
-  /** The duration given to `--wait`, in ms. False with `--no-wait`, otherwise true. */
+  /**
+   * The duration given to `--wait`, in ms. It is false with `--no-wait`, and true if no duration
+   * was given.
+   */
   readonly wait: number | boolean;
 }
 
@@ -204,8 +207,8 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
 }
 
 /**
- * Releases the cluster's lock once the nodes are spawned. A new or restoring cluster stays locked,
- * because this command may still delete data.
+ * Releases the cluster's lock once the nodes are spawned. The lock is kept if the cluster is new or
+ * is being restored, because this command may still delete data.
  */
 function releaseLockIfSafe({ cluster, isNew, clusterLock }: Startup): void {
   if (!isNew && cluster.file.restoreFrom === undefined) clusterLock.release();
@@ -365,8 +368,9 @@ async function finishRestore(context: CommandContext, cluster: LocalCluster): Pr
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
   const { cluster, isNew, backup, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
-  // With `--fresh --from`, the old cluster is kept until the restore succeeds. The new cluster is
-  // then never deleted here: `handleFailedRestore` decides which of the two stays.
+  // With `--fresh --from`, the old cluster is set aside until the restore succeeds. If such a
+  // restore fails, the catch block below must not delete the new cluster: `handleFailedRestore`
+  // decides which of the two to keep.
   const isReplacement = backup !== null && findSetAside(context.stateRoot, cluster.name) !== null;
   try {
     launched = await launch(context, startup);

@@ -57,7 +57,7 @@ function withMemberAdvice(error: CommandError): CommandError {
   return new CommandError(error.code, message, { why, try: suggestions, cause: error.cause });
 }
 
-/** Prints the steps that were taken or, in a dry run, would be. */
+/** Prints the steps of a membership change. For a dry run, prints the planned steps. */
 export function printChange(
   context: CommandContext,
   change: MembersChange,

@@ -40,6 +40,7 @@ export interface RemoveNodeOptions {
   readonly force: boolean;
   readonly purge: boolean;
   readonly yes: boolean;
+  /** How many milliseconds the node gets to stop before it is sent SIGKILL. Null means the default. */
   readonly grace: number | null;
 }
 

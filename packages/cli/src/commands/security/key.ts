@@ -240,8 +240,8 @@ function nextSteps(
   users: AffectedUsers | null,
 ): string[] {
   const { key, commandArgument } = file;
-  // Never advise copying this file to members with a newer key: that would undo a rotation, or
-  // trust a retired CA again.
+  // Never advise copying this file to members with a newer key. Copying it would undo a rotation,
+  // or make them trust a retired CA again.
   const idsWithNewerKey = members.filter((member) => hasNewerKey(member, key)).map(({ id }) => id);
   if (idsWithNewerKey.length > 0) {
     return [`Use the key of ${idsWithNewerKey.join(", ")}: it is newer than ${file.path}.`];

@@ -36,9 +36,9 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   const members = await pollMemberSecurity(context, target, () => true);
   const anyReplied = members.some(({ security }) => security !== null);
   const canRequireTls = anyReplied && (force || findBlockers(members).length === 0);
-  // The query for the access settings goes to the leader over TLS. If the cluster is not ready for
-  // TLS, the leader may have no certificate, and the query would fail. So in that case, send it
-  // only if a member reports that TLS is already required.
+  // Query the access settings only if the cluster is ready for TLS, or a member reports that TLS is
+  // already required. The query goes to the leader over TLS, so it would fail if the leader had no
+  // certificate yet.
   const mayAlreadyRequireTls = members.some(({ security }) => security?.mode === "required");
   const accessSettings =
     canRequireTls || mayAlreadyRequireTls

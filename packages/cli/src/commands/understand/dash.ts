@@ -259,8 +259,8 @@ export function addDashCommand({ program, runAction }: CommandLine): void {
 }
 
 /**
- * Runs the command bound to a dashboard key as a child process, so that it has the same checks,
- * locks and messages as when typed.
+ * Runs a keyboard shortcut's CLI command in a child process. The command then has the same checks,
+ * locks and messages as if the user had typed it in a shell.
  */
 export function runShortcutCommand(
   { scriptPath, environment, options, password }: CommandContext,

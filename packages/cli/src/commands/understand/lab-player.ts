@@ -24,8 +24,11 @@ const SLOW_CLUSTER_COMMAND = "quorate up --slow";
 const NODE_EXIT_WAIT_MS = 200;
 
 /**
- * How playback ended: the story finished, or the user left it. A number is the code with which the
- * program should exit. An error means that the story failed.
+ * How playback ended.
+ * - `finished`: the story played to its end.
+ * - `left`: the user left the story.
+ * - A number: the program should exit with this code.
+ * - An error: the story failed.
  */
 type PlaybackResult = "finished" | "left" | number | CommandError;
 
@@ -90,8 +93,9 @@ async function play(
 }
 
 /**
- * Runs a story on real nodes while playing back its recording. The nodes run ahead and never wait
- * for the playback, so pausing it cannot cause a timeout.
+ * Runs a story on real nodes, while a `FilmEditor` records the run as an animation and a
+ * `StoryPlayer` shows it. The nodes never wait for the animation, so pausing the player cannot
+ * cause a timeout. Returns `tour` if the user then asks for the tour.
  */
 async function playOnce(
   context: CommandContext,

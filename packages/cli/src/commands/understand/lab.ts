@@ -29,6 +29,7 @@ interface RunFlags {
   readonly dash: boolean;
 }
 
+/** Lists the stories, which are the scripted Raft scenarios that `quorate lab` can run. */
 function listStories({ printer }: CommandContext): void {
   printer.table({
     columns: [{ heading: "STORY" }, { heading: "WHAT HAPPENS" }],
@@ -54,8 +55,8 @@ function storyNamed(name: string): Story {
 }
 
 /**
- * Runs a story on a temporary cluster. A story is a scripted Raft scenario. Resolves with the
- * reason for its failure, or null if it passed.
+ * Runs a story on a temporary cluster. Resolves with the reason for its failure, or null if it
+ * passed.
  */
 async function runStory(
   story: Story,
@@ -220,8 +221,10 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
 }
 
 /**
- * When a story continues after a pause in its narration. `fast`: immediately. `reading`: after a
- * delay, or on Enter. `step`: only on Enter.
+ * How a story resumes after each pause in its narration.
+ * - `fast`: immediately.
+ * - `reading`: after a delay, or on Enter.
+ * - `step`: only on Enter.
  */
 type Pace = "fast" | "reading" | "step";
 

@@ -44,6 +44,10 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   };
 }
 
+/**
+ * Prints a diagnosis. `isSo`, which is also a JSON field, says whether the problem that the user
+ * asked about exists.
+ */
 function printAnswer(
   { printer }: CommandContext,
   { isSo: hasProblem, verdict, causes, facts }: Answer,

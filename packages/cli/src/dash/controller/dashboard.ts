@@ -51,8 +51,10 @@ export class Dashboard {
   readonly #listeners: Set<() => void> = new Set();
   #cluster: ClusterState;
   #ui: UiState;
+  /** The log entries, keys and key history fetched from the selected node for the current page. */
   #lookups: Lookups = NO_LOOKUPS;
   readonly tasks: TaskRunner;
+  /** Replays one election or write in slow motion. */
   readonly player: Player;
   readonly #rewindBuffer: RewindBuffer;
 
@@ -123,7 +125,7 @@ export class Dashboard {
     }
   }
 
-  /** Advances a recording by `elapsedMs`, if it is playing. */
+  /** Advances the recorded session (`dash --replay`) by `elapsedMs`, if it is playing. */
   advanceRecording(elapsedMs: number): void {
     if (!this.#ui.isPlaying) return;
     const { moments } = this.#rewindBuffer;

@@ -15,6 +15,7 @@ export interface Permissions {
   readonly readOnly: boolean;
   /** Whether the dashboard can kill, pause and start node processes on this machine. */
   readonly hasLocalActions: boolean;
+  /** Whether the user has paused the display, so that it no longer shows the live cluster. */
   readonly isFrozen: boolean;
   readonly isReplay?: boolean;
 }

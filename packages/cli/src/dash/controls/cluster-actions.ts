@@ -17,7 +17,7 @@ export const PARTITION_SIDE_LABELS = ["A", "B", "C"] as const;
 /** Placeholder for a node that has no id yet. No real id contains a space. */
 const NEW_NODE_ID = "new node";
 
-/** The state that decides which keys are enabled, and what they do. */
+/** The state that decides which keyboard shortcuts are enabled, and what they do. */
 export interface KeyContext {
   readonly view: ClusterView;
   readonly ui: UiState;
@@ -57,8 +57,9 @@ export function planCommand(action: ClusterAction, context: KeyContext): ActionP
 }
 
 /**
- * Plans a forced election timeout on a node. It asks for no confirmation, so that the user can
- * cause a split vote by timing out a second node before the first node's vote requests arrive.
+ * Plans a forced election timeout on a node, without asking for confirmation. A prompt would make
+ * it hard to cause a split vote: the user must time out two nodes before either receives the
+ * other's vote request.
  */
 function planTimeOut({ id, address, status, local }: NodeRow): ActionPlan {
   // Do not require an up-to-date status. A node that has just restarted may already accept the

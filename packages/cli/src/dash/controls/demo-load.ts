@@ -4,7 +4,7 @@ import { scaleIfSlow } from "../../connection/connection-settings.ts";
 /** Keys are `PREFIX/LEASE-ID/NUMBER`. The lease id is random, so no existing key is overwritten. */
 export const LOAD_PREFIX = "quorate-demo-load/";
 
-/** Low enough for the log to be drawn entry by entry. Each write is followed by one read. */
+/** Low enough for the dashboard to draw each new Raft log entry. Each write is followed by one read. */
 export const LOAD_WRITES_PER_SECOND = 15;
 
 const KEY_COUNT = 16;

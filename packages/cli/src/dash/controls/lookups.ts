@@ -54,7 +54,7 @@ const PREVIEW_MAX_BYTES = 200;
 /** The most bytes of values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
-/** The row of `key` or, if it is gone, of the key after it. */
+/** The row of `key`. If that key no longer exists, the row of the next key, or else the last row. */
 export function rowOfKey(
   keys: readonly Pick<ShownKey, "keyBytes">[],
   key: Uint8Array | null,
@@ -63,16 +63,16 @@ export function rowOfKey(
   return row < 0 ? keys.length - 1 : row;
 }
 
-/** The row of the change at `revision` or, if it is gone, the last row. */
+/** The row of the newest change at or before `revision`. If there is none, the last row. */
 export function rowOfChange(changes: readonly ShownChange[], revision: number | null): number {
   const row = changes.findIndex((change) => change.revision <= (revision ?? Infinity));
   return row < 0 ? changes.length - 1 : row;
 }
 
 /**
- * Provides a new client whenever another node process is selected. A client never reads an older
- * revision than it has seen, so a client that has talked to other nodes could not show the keys of
- * a lagging node.
+ * Provides a new client whenever the user selects another node, or the selected node restarts. One
+ * shared client would not work. A client refuses data older than the newest revision that it has
+ * seen, so after reading from an up-to-date node it could not read from a lagging one.
  */
 export class LookupClient {
   readonly #connect: () => QuorateClient;
@@ -99,7 +99,10 @@ export class LookupClient {
   }
 }
 
-/** Fetches what the current page needs. A failed request is returned as `problem`. */
+/**
+ * Fetches what the current page needs. If a request fails, the result has the error message in
+ * `problem`.
+ */
 export async function lookUp(
   client: QuorateClient,
   ui: UiState,

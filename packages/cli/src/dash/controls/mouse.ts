@@ -1,7 +1,10 @@
 import { stripVTControlCharacters } from "node:util";
 import { cellsOf } from "../diagram/canvas.ts";
 
-/** Enables click and wheel reports in SGR encoding (xterm modes 1000 and 1006), where supported. */
+/**
+ * The escape sequence that asks the terminal to report clicks and wheel movements (xterm mode
+ * 1000), in the format that this file parses (SGR, mode 1006). Not every terminal supports it.
+ */
 export const MOUSE_ON = "\u001B[?1000h\u001B[?1006h";
 export const MOUSE_OFF = "\u001B[?1006l\u001B[?1000l";
 
@@ -14,7 +17,10 @@ const KEYS_BY_WHEEL_BUTTON: Readonly<Record<string, string>> = { 64: "up", 65: "
 /** What a mouse action stands for: a press of a keyboard key, or the selection of a node. */
 export type MouseTarget = { readonly key: string } | { readonly nodeId: string };
 
-/** Resolves the mouse reports in `input` against the screen's `lines`. */
+/**
+ * Parses the mouse events in the terminal's `input`, and returns the key press or node that each
+ * stands for. `lines` is the text on the screen, which shows what was clicked.
+ */
 export function mouseTargets(input: string, lines: readonly string[]): MouseTarget[] {
   return [...input.matchAll(BUTTON_PRESS_PATTERN)].flatMap(([, button = "", column, row]) => {
     const key = KEYS_BY_WHEEL_BUTTON[button];

@@ -1,7 +1,7 @@
 /*
- * Pure functions that track and advance a playback position. The dashboard plays two kinds of
- * content: an episode, which is a slow-motion replay of one election or write, or a scripted
- * scenario of `quorate lab`.
+ * Pure functions that track and advance a playback position. The content being played is in
+ * `episode`. It is either a slow-motion replay of one election or write (the type `Episode`), or a
+ * scripted scenario of `quorate lab`.
  */
 import type { Episode } from "../../playback/episode.ts";
 import { foldEpisode } from "../../playback/folded-steps.ts";
@@ -39,7 +39,7 @@ export interface Playback<Shown extends Playable = Episode> {
   readonly stepProgress: number;
   /** `stepping` plays the current step to its end and then pauses. */
   readonly playState: "playing" | "stepping" | "paused";
-  /** A factor; 1 is normal. */
+  /** The speed multiplier; 1 is normal speed. */
   readonly speed: number;
 }
 
@@ -80,7 +80,7 @@ export function stepBy<Shown extends Playable>(
   return { ...playback, step, stepProgress: 0, playState: "stepping" };
 }
 
-/** Pauses or resumes. After the last step, it starts again. */
+/** Pauses or resumes. If the playback has ended, restarts it from the first step. */
 function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playback<Shown> {
   if (hasEnded(playback)) return startPlayback(playback.episode, playback.speed);
   return { ...playback, playState: playback.playState === "playing" ? "paused" : "playing" };

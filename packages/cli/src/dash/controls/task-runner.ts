@@ -60,8 +60,8 @@ export class TaskRunner {
 
   /**
    * Runs a `quorate` command. `partition` and `heal` commands queue behind each other. A membership
-   * change is refused while another is running: the user confirmed its effect on the current
-   * members, and those are about to change.
+   * change is not queued, but refused while another is running. The user's confirmation was based
+   * on the current member list, which the running change is about to alter.
    */
   enqueueCommand(commandArgs: readonly string[]): void {
     const category =

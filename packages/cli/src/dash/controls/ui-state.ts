@@ -52,8 +52,8 @@ export interface UiState {
   /** Whether a recording is playing. */
   readonly isPlaying: boolean;
   /**
-   * A point in time that the user has marked. The compare page shows how it differs from the one on
-   * screen.
+   * A moment that the user has marked. The compare page shows how the cluster differs between the
+   * marked moment and the moment on screen.
    */
   readonly markedMoment: ClusterMoment | null;
   /**
@@ -67,8 +67,8 @@ export interface UiState {
   readonly typedText: string;
   readonly message: StatusMessage | null;
   /**
-   * The step-by-step replay of an episode, which is one election or one write. It is played in slow
-   * motion while `mode` is `slow`, and drawn as a diagram on the sequence page.
+   * The step-by-step replay of one election or one write (an "episode"). The sequence page draws it
+   * as a diagram, and mode `slow` plays it in slow motion.
    */
   readonly playback: Playback | null;
   /** Why the sequence page has no episode to show. Null while an episode is being loaded. */

@@ -16,7 +16,10 @@ export interface Rect extends Point {
   readonly height: number;
 }
 
-/** A named colour, or the colour assigned to a Raft term. */
+/**
+ * A named colour, or the colour assigned to a Raft term. A term's colour is used for the background
+ * if `fill` is `solid`, and for the text if it is `open`.
+ */
 export type CellStyle = Tone | { readonly term: number; readonly fill: "solid" | "open" };
 
 /** A braille character has two columns of four dots. */

@@ -32,7 +32,7 @@ export function diagramLines(
   const layout = scene.nodes.length === 0 ? null : layOut(scene, size.columns, size.rows);
   if (layout === null) return null;
   const canvas = new Canvas(size.columns, size.rows);
-  // Text is never overwritten, so draw the most important things first.
+  // Later steps avoid cells that already hold text, so draw the most important things first.
   for (const node of scene.nodes) {
     const box = layout.boxes.get(node.id);
     if (box !== undefined) drawNode(canvas, node, box);
@@ -165,7 +165,10 @@ function labelArrow(
   }
 }
 
-/** The free place for `length` cells that is closest to `anchor` and leaves the arrow visible. */
+/**
+ * Finds the free position closest to `anchor` for a label that is `length` cells wide. The label
+ * must not cover any of `arrowCells`.
+ */
 function nearestSpot(
   canvas: Canvas,
   anchor: Point & { readonly maxDistance: number },

@@ -23,9 +23,9 @@ const TRAVEL_MIN_COLUMNS = 3;
 
 /**
  * Assigns the messages to lanes, at most `maxLanesPerNode` for each node. A request and its reply
- * are both drawn beside the node that receives the request. So a leader's broadcast is spread over
- * its followers' rows. If that node has no free lane, the message is drawn beside the other node
- * involved.
+ * are both drawn beside the request's receiver, so a leader's broadcast is spread over its
+ * followers' rows. If the request's receiver has no free lane, the request's sender is used
+ * instead.
  */
 export function assignLanes(
   messages: readonly SceneMessage[],

@@ -22,8 +22,9 @@ const BOX_SIZES: readonly BoxSize[] = [
 ];
 
 /**
- * The box sizes for the animated view of a cluster in slow mode (`up --slow`). These boxes must
- * have room for a count of votes or acknowledgements, so the gaps shrink before the widths do.
+ * The box sizes for the animated view of a cluster in slow mode (`up --slow`). These boxes must be
+ * wide enough to show a count of votes or acknowledgements. So the list saves space first with
+ * smaller gaps, and only then with narrower boxes.
  */
 const ANIMATED_BOX_SIZES: readonly BoxSize[] = [
   { width: 29, height: 4, gap: { x: 12, y: 3 } },
@@ -38,7 +39,10 @@ const ANIMATED_BOX_SIZES: readonly BoxSize[] = [
  * in rows. A terminal cell is about twice as high as wide.
  */
 const RING_ASPECT_MAX = 4.2;
-/** From this height on, an empty row separates the headings of a partition from its nodes. */
+/**
+ * During a network partition, each side has a heading above its nodes. If the diagram has at least
+ * this many rows, an empty row follows the headings.
+ */
 const HEADING_GAP_MIN_ROWS = 22;
 /**
  * If a link passes behind a third node's box, up to this many smaller box sizes are tried to avoid
@@ -92,8 +96,8 @@ export function layOut(scene: Scene, width: number, height: number): Layout | nu
     : [singleGroup]) {
     const fitting: Layout[] = [];
     for (const box of scene.isAnimated === true ? ANIMATED_BOX_SIZES : BOX_SIZES) {
-      // A layout already fits, and smaller boxes are only being tried to keep links from passing
-      // behind them. That is not worth one-row boxes, which have no room for the node's role.
+      // Stop before one-row boxes if a larger size already fits. They might obstruct fewer links,
+      // but they have no room to show the node's role.
       if (fitting.length > 0 && box.height === 1) break;
       const layout = layOutWithBoxSize(groups, area, box, scene);
       if (layout !== null && (layout.obstructedLinkCount === 0 || scene.isAnimated === true)) {
@@ -188,8 +192,8 @@ function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[]
 }
 
 /**
- * A side's share of the spare width. One or two nodes need no ring, and so hardly more width than
- * one box.
+ * A side's share of the spare width. A side with one or two nodes gets less, because it is hardly
+ * wider than one box.
  */
 function spareWidthWeight({ ids }: Group): number {
   return ids.length <= 2 ? ids.length / 2 : ids.length;

@@ -26,7 +26,7 @@ interface NodePair {
 
 /** How the line between two nodes looks. */
 interface LineStyle {
-  /** A higher rank is drawn on top, and gets the first choice of a place for its label. */
+  /** A line with a higher rank is drawn on top of other lines, and its label is placed first. */
   readonly rank: number;
   readonly stroke: Stroke;
   readonly tone: Tone;
@@ -55,7 +55,7 @@ const IDLE_STYLE: LineStyle = {
 /** With more nodes than this, idle links are not drawn, because they would obscure the active ones. */
 const MAX_NODES_TO_DRAW_IDLE_LINKS = 7;
 
-/** From this rate on, a link carries more than heartbeats and is drawn thick. */
+/** At or above this message rate, a link carries more than just heartbeats and is drawn thick. */
 const BUSY_MESSAGES_PER_SECOND = 60;
 
 /** Draws a line for each pair of nodes that has something to show, and returns the lines. */

@@ -28,7 +28,7 @@ export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
   };
 }
 
-/** A node's status, unless it is from before contact was lost. */
+/** The node's status, or null if contact with the node was lost after that status arrived. */
 function currentStatus({ isStale, status }: NodeRow): NodeStatus | null {
   return isStale ? null : status;
 }
@@ -165,9 +165,9 @@ export function sceneSides(
   voterSets: readonly (readonly NodeId[])[],
 ): SceneSide[] {
   if (cuts.length === 0) return [];
-  // Group the live nodes first, and then add each other node to a side. A node that does not reply
-  // cannot report its cut links. If all nodes were grouped at once, the link between two such nodes
-  // would look intact, and would merge their two sides.
+  // Divide the live nodes into sides first, and then add the unresponsive nodes one by one. An
+  // unresponsive node cannot report its cut links. If all nodes were grouped at once, the link
+  // between two unresponsive nodes would look intact, and would merge their two sides.
   const sides = partitionSides(liveIds, cuts);
   for (const id of ids.filter((one) => !liveIds.includes(one))) {
     const side = sides.find((nodes) => partitionSides([nodes[0] ?? id, id], cuts).length === 1);

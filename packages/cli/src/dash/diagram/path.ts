@@ -87,7 +87,7 @@ export function cellAlong(path: Path, fraction: number): Point | null {
   return dot === undefined ? null : cellAt(dot);
 }
 
-/** Writes one glyph, unless other text is there. */
+/** Writes one glyph in `cell`, unless that cell already holds text. */
 export function drawGlyph(
   canvas: Canvas,
   cell: Point | null,

@@ -38,8 +38,8 @@ export interface SceneNode {
   readonly term: number | null;
   readonly votedFor: NodeId | null;
   /**
-   * A candidate's votes. `from` lists the voters that are known by name. If that list may be
-   * incomplete, `granted` gives the total.
+   * A candidate's votes. `from` lists the nodes known to have voted for it. If that list may be
+   * incomplete, `granted` gives the total number of votes.
    */
   readonly votes: {
     readonly from: readonly NodeId[];
@@ -54,7 +54,7 @@ export interface SceneNode {
   readonly note: string | null;
   /** Whether to show the log instead of the note, if the node's box has room for only one of them. */
   readonly prefersLogToNote?: boolean;
-  /** Whether it is selected, or the subject of the current step. */
+  /** Whether the node is selected, or is the subject of the event being shown. */
   readonly isFocused: boolean;
   /**
    * The terms of the node's latest entries. Used when a recording is replayed, where `internals` is

@@ -23,6 +23,10 @@ function majorityText({ count, needed }: QuorumCount): string {
   return count < needed ? `, needs ${needed}` : ": majority";
 }
 
+/**
+ * The wordings of one node's progress towards a majority, longest first. `tally.of` names what is
+ * counted. `joint` lists the old and new voters during a joint configuration.
+ */
 export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[][] {
   const { count, of, inNewConfig, index } = tally;
   const subject =
@@ -77,8 +81,9 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
 }
 
 /**
- * Wordings of one line that shows every node's progress towards a majority. If no node is waiting
- * for a majority during a joint configuration, the line lists the old and new voters instead.
+ * The alternative wordings of the line that shows every node's progress towards a majority. If
+ * there is no progress to show and the configuration is joint, the line lists the old and new
+ * voters instead.
  */
 export function tallyLineVariants({ nodes, joint = null }: Scene): Span[][] {
   const nodeTallies = nodes.flatMap(({ id, internals }) => {

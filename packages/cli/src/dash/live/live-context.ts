@@ -5,14 +5,15 @@ import { type Activity, isIdleHeartbeat, type LiveEvent } from "./activity.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
 
 /**
- * How long an event counts as recent, so that the dashboard may still describe it in words. The
- * unit is the time that one message takes to arrive.
+ * How long an event counts as recent, as a multiple of the one-way message delay. The dashboard
+ * narrates (describes in words) only recent events.
  */
 const RECENT_WINDOW_IN_MESSAGE_DELAYS = 12;
 
 /**
- * Everything known about the cluster at one moment, for drawing and narrating it. Each node's state
- * is represented by its latest trace event.
+ * Everything known about the cluster at one moment, for drawing and narrating it. Each node is
+ * represented by its latest trace event, whose `after` field holds the node's state after that
+ * event.
  */
 export interface LiveContext extends Activity, ObservedFacts {
   /** The events that are recent enough to narrate. */

@@ -12,6 +12,7 @@ export interface LiveFrame {
   readonly scene: Scene;
   /** The caption, which tells the user what is happening and why. */
   readonly sentence: string;
+  /** Tells the user why a running node's messages cannot be shown. Null if none are missing. */
   readonly problem: string | null;
   /** Whether the logs should be drawn, because an entry or a snapshot is being replicated. */
   readonly needsLogs: boolean;
@@ -30,9 +31,9 @@ export function buildLiveFrame(activity: Activity, observed: ObservedFacts): Liv
 }
 
 /**
- * Whether to draw the logs: from a write's first append until shortly after every running node has
- * committed it. Internal entries, such as no-ops, do not count, or the layout would change for no
- * visible reason.
+ * Whether to draw the nodes' Raft logs. They are drawn from the moment a write is first appended
+ * until shortly after every running node has committed it. Internal entries, such as no-ops, are
+ * ignored, because they would change the layout for no visible reason.
  */
 function needsLogs(context: LiveContext): boolean {
   const { stateByNode, runningNodes, recentEvents } = context;

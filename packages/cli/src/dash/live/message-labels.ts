@@ -135,8 +135,8 @@ function successLabels(
 }
 
 /**
- * Whether these entries are only the cluster's internal bookkeeping in `term`. Users' writes,
- * membership changes, a new leader's no-op and entries of other terms do not count as bookkeeping.
+ * Whether all entries are from `term` and are only the cluster's internal bookkeeping. Users'
+ * writes, membership changes and a new leader's no-op do not count as bookkeeping.
  */
 function isBookkeeping(
   entries: readonly LoggedEntry[],

@@ -26,7 +26,7 @@ const DURATION_FACTORS = {
   maxAge: 3,
   /** How long an arrow between the client and the leader takes to move. */
   clientTravel: 0.4,
-  /** How long that arrow stays on screen. */
+  /** How long an arrow between the client and the leader stays on screen. */
   clientShown: 4,
 } as const;
 

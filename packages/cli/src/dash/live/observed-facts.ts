@@ -13,7 +13,10 @@ const UNAVAILABLE_REASONS = ["killed", "down", "paused", "unknown"] as const;
  */
 export interface ObservedFacts {
   readonly nowMs: number;
-  /** How long a message travels. It also sets the pace of the on-screen narration. */
+  /**
+   * The time that a message takes between two nodes. It also sets the pace of the on-screen text
+   * that explains Raft's events.
+   */
   readonly messageDelayMs: number;
   readonly nodes: readonly ObservedNode[];
   /** Links without a fault may be left out. */
@@ -33,10 +36,14 @@ export interface ObservedNode {
   readonly note?: string | null;
   readonly timer?: NodeInternals["timer"];
   /**
-   * The node as the diagram would draw it from its status reply alone. This and `logEndFromStatus`
-   * are used only if the node has no trace.
+   * The node as the cluster diagram would draw it from its status reply alone. Used only if the
+   * node has no event trace.
    */
   readonly reported?: SceneNode;
+  /**
+   * The end of the node's log, according to its status reply. Used only if the node has no event
+   * trace.
+   */
   readonly reportedLog?: LogTail;
 }
 

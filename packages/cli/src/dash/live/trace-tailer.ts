@@ -33,8 +33,8 @@ export class TraceTailer {
   readonly #cursors = new Map<NodeId, Pick<TracePage, "bootId" | "position">>();
   readonly #lastReadByNode = new Map<NodeId, Promise<void>>();
   /**
-   * The contents of entries, by index and term, and then by node. They are fetched separately,
-   * because traces hold no keys or values.
+   * The contents of log entries, keyed by `index@term` and then by the node that reported them.
+   * They are fetched from the nodes' logs, because traces hold no keys or values.
    */
   readonly #entryContents = new Map<string, Map<NodeId, DescribedEntry>>();
   /** The state of each node's log when its entries were last fetched. */
@@ -66,8 +66,8 @@ export class TraceTailer {
     const byNode = this.#entryContents.get(`${index}@${term}`);
     const reports = [...(byNode?.values() ?? [])];
     const preferredReport = byNode?.get(nodeId) ?? reports.at(-1);
-    // Nodes report an entry's outcome only once they have applied it. The outcome is the same on
-    // every node, so prefer a report of the same entry that already includes it.
+    // A node reports an entry's outcome only after applying the entry. The outcome is the same on
+    // every node, so if any node has reported this entry with an outcome, use that report.
     return (
       reports.find(
         ({ text, outcome }) => text === preferredReport?.text && outcome !== undefined,

@@ -59,7 +59,7 @@ export function entryCell(log: GridLog, index: number, detail: Detail): Cell {
   return { text, style: { term, fill: isCommitted ? "solid" : "open" }, legendSymbols };
 }
 
-type Label = readonly [text: string, ...signs: LegendSymbolId[]];
+type Label = readonly [text: string, ...legendSymbols: LegendSymbolId[]];
 
 const NO_LABEL: Label = [""];
 

@@ -15,7 +15,7 @@ export interface Column {
   readonly to: number;
   /** Whether the column stands for omitted entries, and is drawn as "…". */
   readonly isFolded: boolean;
-  /** Excluding its vertical borders. */
+  /** The width in terminal characters, excluding the column's borders. */
   readonly width: number;
   /**
    * One cell for each log. Null if that log ends earlier, or has these entries only in its
@@ -29,7 +29,10 @@ interface Style {
   readonly isPadded: boolean;
 }
 
-/** The width needed after the last column: its right border, and the nextIndex mark. */
+/**
+ * The width needed after the last column, for its right border and for the symbol that marks a
+ * follower's nextIndex.
+ */
 const TRAILING_WIDTH = 2;
 const FOLDED_COLUMN_WIDTH = 2;
 const SNAPSHOT_LABEL_WIDTH = "snapshot".length;
@@ -85,9 +88,9 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
-    // If a command's text does not fit, its cell could show just the term, but would then look like
-    // an internal entry such as a no-op. So do that only for entries that must be shown: the last
-    // of a log, or one that conflicts with the leader's.
+    // A narrow cell can show only the entry's term, without its command. But the entry then looks
+    // like an internal one, such as a no-op. So fall back to the term only for an entry that must
+    // be shown: a log's last entry, or an entry that conflicts with the leader's log.
     const details: Detail[] = logs.some((log) => isLastOrConflicting(log, index))
       ? ["commands", "terms"]
       : ["commands"];

@@ -1,4 +1,7 @@
-/* Draws logs as the Raft paper does: a row of boxes for each, aligned by index. */
+/*
+ * Draws logs as the Raft paper does. Each log is a row of boxes, and entries with the same index
+ * line up in a column.
+ */
 import { Canvas, cellsOf, type Point } from "../diagram/canvas.ts";
 import type { Paint } from "../text/paint.ts";
 import { type Column, gridWidth } from "./columns.ts";
@@ -98,8 +101,8 @@ function rightBorder({ x, width }: PlacedColumn): number {
 }
 
 /**
- * Draws the heading with the log indexes. Where they are wider than their columns, only every fifth
- * column is labelled, with a tick mark.
+ * Draws the heading with the log indexes. If the numbers are too wide for their columns, only every
+ * fifth column gets a number, preceded by a tick mark.
  */
 function drawIndexes(canvas: Canvas, columns: readonly PlacedColumn[], end: number): void {
   let firstFreeX = 0;

@@ -33,7 +33,10 @@ export const HELP_PAGE_LOG_SYMBOLS: readonly (readonly [
   long,
 ]);
 
-/** Explains `legendSymbols` in at most `rows` lines, in fewer words if necessary. */
+/**
+ * Renders a legend of `legendSymbols` in at most `rows` lines. Where the long meanings do not fit,
+ * it uses the short ones.
+ */
 export function legendLines(
   legendSymbols: ReadonlySet<LegendSymbolId>,
   { columns, rows }: { readonly columns: number; readonly rows: number },

@@ -31,17 +31,17 @@ interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
   /**
-   * The leader's commit index. If it is omitted, {@link isConflict} never flags an entry that the
-   * node holding it has committed. Logs built from statuses omit it, because their `termAt` only
-   * infers the terms of some committed entries.
+   * The leader's commit index. It is omitted for logs built from statuses, because there `termAt`
+   * may return an inferred term rather than a reported one. Without it, {@link isConflict} flags
+   * only a node's uncommitted entries.
    */
   readonly commitIndex?: number;
   readonly termAt: (index: number) => Term | null;
 }
 
 /**
- * Whether an entry from an earlier term conflicts with the leader's log, which has a different
- * entry or none at that index (Raft §5.3).
+ * Whether a node's entry conflicts with the leader's log (Raft §5.3). It does if the entry is from
+ * before the leader's term, and the leader has a different entry, or no entry, at that index.
  */
 export function isConflict({ leader, commitIndex }: GridLog, { index, term }: SceneEntry): boolean {
   if (leader === null || term >= leader.term) return false;

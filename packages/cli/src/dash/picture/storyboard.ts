@@ -49,7 +49,7 @@ const STEP_MS = { novel: 1800, repeated: 750 } as const;
 
 /**
  * A step's message moves across the diagram in three frames, each shown for `frameMs`. `elapsed`
- * gives the step's progress in each frame, from 0 to 1.
+ * lists the fraction of the step that has passed at each frame.
  */
 const MESSAGE_ANIMATION = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
 

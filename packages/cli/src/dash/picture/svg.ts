@@ -45,8 +45,9 @@ export function svgDocument(
 }
 
 /**
- * Renders {@link Piece}s of terminal output as SVG elements. Box-drawing and block characters
- * become paths, one for each line style and colour. The text elements come after the paths.
+ * Renders {@link Piece}s of terminal output (words, symbols, lines and backgrounds) as SVG
+ * elements. Box-drawing and block characters become paths, one for each line style and colour. The
+ * text elements come after the paths.
  */
 export function renderPieces(pieces: readonly Piece[]): string {
   const paths = new Map<string, string>();

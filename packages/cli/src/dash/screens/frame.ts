@@ -50,8 +50,8 @@ const PAGES = {
 } as const;
 
 /**
- * Renders one frame: at most `size.rows` painted lines of at most `size.columns` columns. No
- * information is lost without colours or in ASCII.
+ * Renders one frame: at most `size.rows` lines of at most `size.columns` columns, which may contain
+ * colour codes. The frame shows the same information if colours are off, or if only ASCII is used.
  */
 export function frameLines(
   model: ScreenModel,
@@ -147,9 +147,9 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
 }
 
 /**
- * The summary line: why the cluster is not healthy, or else the quorum size, commit index and key
- * count. While the animated diagram of the cluster is shown, the line summarises that diagram
- * instead. `shownScene` returns the diagram's contents.
+ * The summary line below the header. For an unhealthy cluster, it gives the reasons. For a healthy
+ * one, it gives the quorum size, commit index and key count. While the animated diagram of the
+ * cluster (the "scene") is shown, the line summarises that diagram instead.
  */
 function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view, hint, ui } = model;
@@ -185,7 +185,7 @@ function feedCommitIndex({ view }: ScreenModel): number {
   return view.feed.findLast(({ committed }) => committed !== null)?.committed?.to ?? 0;
 }
 
-/** Status line, tabs and keys, as the last lines of every screen. */
+/** The last lines of every screen: the status line, the tabs and the keyboard shortcuts. */
 function bottomLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   if (!model.hasKeyboard) {
     return model.ui.message === null ? [] : [statusLine(model.ui, size.columns, paint)];

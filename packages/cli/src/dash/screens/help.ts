@@ -7,7 +7,7 @@ import type { ScreenSize } from "./model.ts";
 import { wrapWords } from "../text/sentences.ts";
 
 /** One help entry: the keys or symbols, their colour, and what they mean. */
-type HelpEntry = readonly [sign: string, tone: Tone, meaning: string];
+type HelpEntry = readonly [label: string, tone: Tone, meaning: string];
 
 interface Section {
   readonly title: string;

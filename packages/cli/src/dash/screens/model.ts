@@ -30,7 +30,10 @@ export interface ScreenSize {
   readonly rows: number;
 }
 
-/** As many rows as fit: the leader first, then a window around the selected one. */
+/**
+ * Returns the node rows that fit in `maxRows`. If there are too many, it returns the leader's row,
+ * followed by the rows around the selected node.
+ */
 export function visibleRows(model: ScreenModel, maxRows: number): readonly NodeRow[] {
   const { rows } = model.view;
   if (rows.length <= maxRows) return rows;

@@ -240,8 +240,8 @@ export function eventsPanel(
 }
 
 /**
- * The last `rows` lines of the feed. If the line about the current leader's election has scrolled
- * out of them, it is shown in place of the top line.
+ * The last `rows` lines of the event feed. If the line about the current leader's election is older
+ * than those, it replaces the top line so that it stays visible.
  */
 function lastLinesKeepingElection(
   feed: readonly FeedLine[],

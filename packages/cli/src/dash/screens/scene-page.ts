@@ -17,8 +17,8 @@ interface NarratedScene {
   /** Why a part of the scene is missing. */
   readonly problem?: string | null;
   /**
-   * If false, the logs are left out when there is no room for both them and the ring diagram of
-   * nodes.
+   * Decides what to show if the logs and the ring diagram of nodes do not both fit. True keeps the
+   * logs, and false keeps the diagram.
    */
   readonly needsLogs?: boolean;
 }
@@ -70,8 +70,8 @@ function drawScene(
   paint: Paint,
 ): readonly string[] {
   const { length } = scene.nodes;
-  // A log takes 2 screen lines with horizontal borders, and 1 without. With more than five nodes,
-  // the ring is drawn only if the borders fit too.
+  // Each node's log takes 2 screen lines if the logs are separated by borders, and 1 line if not.
+  // With more than five nodes, the ring is combined only with the 2-line form.
   for (const linesPerLog of length > 5 ? ([2] as const) : ([2, 1] as const)) {
     const logRows = sceneLogsHeight(scene, linesPerLog);
     if (rows - logRows < ringMinRows(scene, linesPerLog === 1)) continue;

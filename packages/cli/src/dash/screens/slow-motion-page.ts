@@ -11,17 +11,21 @@ import { sequenceLines } from "../slow-motion/sequence-lines.ts";
 import { wrapWords } from "../text/sentences.ts";
 
 /**
- * The list of steps gets the fraction `share` of the screen's width, up to `max` columns. It is
- * shown beside the diagram only if that comes to at least `min` columns.
+ * The width of the step list beside the diagram. `share` is its fraction of the screen's width,
+ * capped at `max` columns. If that gives fewer than `min` columns, the list is not shown beside the
+ * diagram.
  */
 const STEP_LIST_WIDTH = { min: 40, max: 84, share: 0.38 } as const;
 
-/** The logs are left out if the diagram would get fewer rows than this. */
+/**
+ * The panel with the nodes' Raft logs is omitted if it would leave the diagram fewer rows than
+ * this.
+ */
 const DIAGRAM_MIN_ROWS = 17;
 
 /**
- * Draws one frame of the slow-motion replay of an election or a write. It shows the cluster
- * diagram, the list of steps, and a sentence that explains the current step.
+ * Draws one frame of the slow-motion replay of an episode (one election or write). It shows the
+ * cluster diagram, the list of steps, and a sentence that explains the current step.
  */
 export function slowMotionPage(
   { ui: { playback } }: ScreenModel,

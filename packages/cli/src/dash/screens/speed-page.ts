@@ -33,8 +33,8 @@ const EXTRA_COLUMNS = {
 } as const;
 
 /**
- * The total width of the table's cells, in characters, when they show the long numbers of a busy
- * cluster. The remaining width is spread over the gaps between columns.
+ * The width, in characters, that the table's text needs when a busy cluster produces long numbers.
+ * The rest of the terminal's width is spread over the gaps between columns.
  */
 const TABLE_TEXT_WIDTH = 88;
 

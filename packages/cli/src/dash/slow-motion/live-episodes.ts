@@ -16,8 +16,8 @@ import { ClusterTraces } from "../../playback/cluster-traces.ts";
 /** Time for a new leader's first entry to be committed and acknowledged by every follower. */
 const ELECTION_SETTLE_MS = 200;
 /**
- * A capture is one reading of all nodes' traces. This is the minimum pause between two captures.
- * After a slow capture, the pause is ten times that capture's duration.
+ * The minimum pause between two captures. A capture is one reading of all nodes' traces. After a
+ * slow capture, the pause is ten times that capture's duration.
  */
 const CAPTURE_PAUSE_MIN_MS = 1000;
 /** Reads a node's entire trace: `pagesMax` is more than the number of pages that a node retains. */
@@ -26,7 +26,10 @@ const LATEST_PAGES: TraceRange = { start: FROM_LATEST, pagesMax: 12 };
 
 export interface LiveEpisodesOptions extends TraceAccess {
   readonly cluster: () => ClusterState;
-  /** Updates `cluster` from the local processes, which tell why a node is down. */
+  /**
+   * Updates `cluster` with the states of the local node processes. Those states show why a node is
+   * down.
+   */
   readonly refreshProcessStates?: () => Promise<void>;
 }
 
@@ -114,9 +117,10 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   /**
-   * Whether the last capture covers this election, so that the traces need not be read again. It
-   * does not if another node has connected since, or if it began within `ELECTION_SETTLE_MS` of the
-   * win. While there is no winner, a capture counts only until the next one is allowed.
+   * Whether the last capture covers this election, so that the traces need not be read again. A
+   * capture is not enough if another node has connected since. Nor is it enough if it began less
+   * than `ELECTION_SETTLE_MS` after the leader won. While the election has no winner, a capture is
+   * reused only until `#nextCaptureAtMs`.
    */
   #isCaptured(leaderPeriod: LeaderPeriod | undefined): boolean {
     const capture = this.#lastCapture;
@@ -196,9 +200,9 @@ export class LiveEpisodes implements EpisodeSource {
 }
 
 /**
- * Scores how incomplete a write's episode is; lower is better. Each missing trace adds one. An
- * episode that does not show the client's request is penalized as if every node's trace were
- * missing.
+ * Scores how incomplete a write's episode is; lower is better. The score is the number of missing
+ * traces. If the episode does not show the client's request, the number of nodes is added as a
+ * penalty.
  */
 function incompleteness(write: Episode | null): number {
   if (write === null) return Infinity;

@@ -56,8 +56,8 @@ export class Player {
     const uiStore = this.#uiStore;
     this.#load(kind, atMs, (episodeOrReason) => {
       const { mode, page, playback, replayedAtMs } = uiStore.ui();
-      // If a prompt or the help was opened during the load, do not start the replay: it would
-      // receive the keys meant for them.
+      // If the user opened a prompt or the help during the load, do not start the replay, because
+      // it would take over the keyboard.
       if (mode !== "browse" && mode !== "slow") {
         uiStore.setUi({ message: null });
       } else if (typeof episodeOrReason === "string") {

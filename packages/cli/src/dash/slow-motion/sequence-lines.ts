@@ -17,8 +17,8 @@ const GUTTER_COLUMNS = 14;
 const HEADER_ROWS = 2;
 
 /**
- * The width of a lane, which is one node's vertical strip in the sequence diagram. `wanted` is
- * enough for an arrow with a typical label between two neighbouring lanes.
+ * The width of a lane, which is one node's vertical strip in the sequence diagram. The smaller
+ * value fits an arrow with a typical label between two neighbouring lanes.
  */
 const LANE_COLUMNS = { wanted: 19, max: 28 } as const;
 
@@ -160,8 +160,8 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
 }
 
 /**
- * Draws one step: its message arrows, or a dot on its node. The sender's role change goes above the
- * arrows, and those of other nodes below.
+ * Draws one step: its message arrows, or a dot on its node. If the sender's role changes, the new
+ * role is drawn above the arrows. Other nodes' new roles are drawn below the arrows.
  */
 function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep): readonly Row[] {
   const roleChangeRows = (shown: SequenceStep["changes"]): Row[] => {
@@ -194,7 +194,10 @@ function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep)
  */
 let lastDrawn: { episode: Episode; columns: number; rows: readonly (readonly Row[])[] } | undefined;
 
-/** The sequence diagram, scrolled so that step number `currentStepIndex` is visible and marked. */
+/**
+ * Draws the sequence diagram of an episode (one recorded election or write). The diagram is
+ * scrolled so that the step at `currentStepIndex` is visible and marked.
+ */
 export function sequenceLines(
   episode: Episode,
   currentStepIndex: number,

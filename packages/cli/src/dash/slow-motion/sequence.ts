@@ -1,6 +1,7 @@
 /*
  * Pure functions that turn an episode into a sequence diagram, for both the terminal and the
- * report. An episode holds the steps of one election or write.
+ * report. An episode holds the steps of one election or write. It is built from the nodes' traces,
+ * which record what each node did.
  */
 import type { NodeId } from "@quorate/wire";
 import type { Unavailability, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
@@ -83,7 +84,7 @@ export function roleText({ role, term, isVoter }: NodeSnapshot): string {
   return `${shownRole === "preCandidate" ? "pre-candidate" : shownRole} T${term}`;
 }
 
-/** The time since the episode's first step: "+12.4 ms". Empty if the traces do not tell. */
+/** The time since the episode's first step, such as "+12 ms". Empty if that time is unknown. */
 export function offsetText({ offsetMs }: Step): string {
   if (offsetMs === null) return "";
   return offsetMs < 10_000 ? `+${Math.round(offsetMs)} ms` : `+${Math.round(offsetMs / 1000)} s`;

@@ -36,9 +36,10 @@ export function pageWithExplanation(
 }
 
 /**
- * A panel of at most `size.rows` lines with the current step's sentence and the warnings about
- * missing traces. Its height fits the replay's longest sentence, so that nothing moves between
- * steps. Its lower border is a progress bar.
+ * A panel of at most `size.rows` lines that explains the current step. `episode` is the sequence of
+ * steps being replayed, and its `gaps` are warnings about missing traces, which the panel also
+ * shows. The panel is tall enough for the longest explanation, so that nothing moves between steps.
+ * Its lower border is a progress bar.
  */
 function explanationPanel(
   { episode, step }: Playback,

@@ -24,7 +24,7 @@ export class CourseMenu<Story extends StorySummary> extends Page<Story> {
   readonly #stories: readonly Story[];
   #selectedIndex = 0;
 
-  /** @param selected - a position among the stories of all chapters */
+  /** @param selected - the index of the initially selected story, counted across all chapters */
   constructor(chapters: readonly Chapter<Story>[], selected: number) {
     super();
     this.#chapters = chapters;
@@ -32,6 +32,10 @@ export class CourseMenu<Story extends StorySummary> extends Page<Story> {
     this.#moveSelection(selected);
   }
 
+  /**
+   * Quitting ends the page with exit code 0. The selection moves with the same keys that step
+   * through playback in the dashboard's slow mode.
+   */
   protected pressKey(name: string): void {
     if (name === "q" || name === "escape") this.end(0);
     else if (name === "enter") this.end(this.#stories[this.#selectedIndex] ?? 0);

@@ -28,9 +28,9 @@ interface PlayerOptions {
 }
 
 /**
- * Plays back a scripted Raft lesson, which is either the guided tour or a story. The lesson's
- * recorded steps are called a `Film`. The key bindings are those of the dashboard's slow-motion
- * mode.
+ * Plays back a scripted Raft lesson, such as the guided tour. The lesson's recorded steps form a
+ * `Film`, which the playback state holds as its `episode`. The key bindings are those of the
+ * dashboard's slow-motion mode.
  */
 export class StoryPlayer extends Page<"finished" | "left"> {
   readonly #options: PlayerOptions;

@@ -142,8 +142,9 @@ function InputListener({
 }
 
 /**
- * Restores the terminal before SIGTSTP stops the process. Sets it up again when the process
- * continues, and then calls `onResumed`, which must repaint everything.
+ * Handles suspending and resuming by the shell. Before SIGTSTP stops the process, the terminal is
+ * restored to its normal state. When the process continues, the terminal is set up for drawing
+ * again, and `onResumed` is called, which must repaint everything.
  * @returns the handler to call on Ctrl-Z, because a terminal in raw mode sends no signal for that
  * key.
  */

@@ -7,10 +7,7 @@ import { foreground, PALETTE, styled, TONE_CODES } from "../../output/colors.ts"
  */
 export type ColourDepth = "none" | "256";
 
-/**
- * A text style. Colour is never the only carrier of information: the glyph or word must say the
- * same.
- */
+/** A text style. Never convey information by colour alone: a symbol or word must convey it too. */
 export type Tone =
   | "plain"
   | "bold"
@@ -45,7 +42,10 @@ const CODES: Readonly<Record<Exclude<Tone, "plain">, string>> = {
   frame: foreground("darkGrey"),
 };
 
-/** Warm and cool colours alternate, so that the colour-blind can tell successive terms apart. */
+/**
+ * The colours of Raft terms. Warm and cool colours alternate, so that colour-blind users can tell
+ * successive terms apart.
+ */
 const TERM_COLOURS = ["pink", "blue", "orange", "violet", "amber", "teal"] as const;
 
 const BLACK_TEXT = "38;5;16";

@@ -11,6 +11,7 @@ export function clusterStateSentences({
   hint,
 }: {
   readonly view: ClusterView;
+  /** Rewrites the commands that the sentences suggest. */
   readonly hint: CommandRewriter;
 }): readonly string[] {
   if (view.health === "connecting") return ["connecting."];

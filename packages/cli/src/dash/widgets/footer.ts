@@ -34,8 +34,8 @@ interface FooterItem {
 }
 
 /**
- * Lists the shortcuts for the footer. A binding whose `footer` is null is left out. If `footer` is
- * empty, the binding's key joins the next item, as in "↑↓ scroll".
+ * Lists the shortcuts for the footer. A binding whose `footerLabel` is null is left out. A binding
+ * whose `footerLabel` is empty shares the next binding's label, as ↑ does in "↑↓ scroll".
  */
 function footerItems(context: KeyContext): FooterItem[] {
   let pendingKeyLabels = "";
@@ -66,8 +66,8 @@ function toggleLabel({ action }: Binding, ui: UiState): string | null {
 }
 
 /**
- * A key's label in the current state. For example, `r` reads "start" for a stopped node, and `p`
- * reads "resume" for a paused one.
+ * A key's label in the current state. For example, the `r` key is labeled "start" for a stopped
+ * node, and the `p` key "resume" for a paused node.
  */
 function actionLabel(
   { action, footerLabel }: Binding,

@@ -4,7 +4,7 @@ import type { Paint, Tone } from "../text/paint.ts";
 
 /** One quantity over time. */
 export interface Series {
-  /** One for each of the graph's `timesMs`. Null leaves a gap; it is not a zero. */
+  /** One value for each time in the graph's `timesMs`. Null is drawn as a gap, not as zero. */
   readonly values: readonly (number | null)[];
   readonly shape: "area" | "line";
   readonly tone: Tone;
@@ -30,7 +30,10 @@ interface Size {
 
 const LABEL_COLUMNS = 4;
 
-/** A braille character has 2x4 dots. These are their bits, by column and from the bottom. */
+/**
+ * A braille character has 2x4 dots. `DOT_BITS[x][y]` is the bit for the dot in column x and row y,
+ * where row 0 is the bottom.
+ */
 const DOT_BITS = [
   [0x40, 0x04, 0x02, 0x01],
   [0x80, 0x20, 0x10, 0x08],

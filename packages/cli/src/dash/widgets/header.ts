@@ -13,9 +13,9 @@ export interface HeaderInfo {
   readonly isReplay: boolean;
   readonly readOnly: boolean;
   /**
-   * If set, replaces the health, node count and leader that come from the nodes' status reports.
-   * Pages that are drawn from the nodes' Raft event traces set it, so that the header matches the
-   * page.
+   * Overrides the health, node count and leader, which normally come from the nodes' status
+   * reports. Some pages are drawn from Raft traces instead. Those pages set this field, so that the
+   * header agrees with what they show.
    */
   readonly state?: readonly HeaderPart[] | undefined;
 }

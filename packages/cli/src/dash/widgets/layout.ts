@@ -82,9 +82,9 @@ export interface PanelHeading {
 export const FRAME_ROWS = 2;
 
 /**
- * Draws a rounded frame of exactly `size`. `content` is given the size of the whole space inside
- * the frame, and returns the lines to show there, which may contain colour codes. The lines are
- * padded or cut to fit.
+ * Draws a rounded frame of exactly `size`. The callback `content` receives the size inside the
+ * frame, and returns the lines to show there. The lines may contain colour codes, and are padded or
+ * cut to fit.
  */
 export function panel(
   heading: PanelHeading,

@@ -31,8 +31,8 @@ const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined
 const MIN_WIDTH_FOR_INDEX_FIELDS = 78;
 
 /**
- * A panel with all nodes' logs aligned by index, with the indexes above them and a legend below.
- * Its height follows from the number of nodes.
+ * A panel that shows all nodes' logs, one per row and aligned by index. The log indexes are above
+ * the rows, and a legend is below. The panel's height depends on the number of nodes.
  */
 export function logPanel(
   view: ClusterView,

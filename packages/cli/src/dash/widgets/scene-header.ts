@@ -24,6 +24,10 @@ export function clusterStateParts(scene: Scene): HeaderPart[] {
   ];
 }
 
+/**
+ * The first header line: `name` and the cluster's state on the left, and the text `right` at the
+ * right edge. Parts are dropped until the line fits.
+ */
 export function sceneHeader(
   scene: Scene,
   { name, right }: { readonly name: string; readonly right: string },

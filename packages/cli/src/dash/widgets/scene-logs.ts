@@ -39,8 +39,8 @@ const TIMER_WIDTH = 20;
 const FULL_ROLES_MIN_COLUMNS = 72;
 const SHORT_LOG_MAX_ENTRIES = 6;
 /**
- * The width of the message lanes: the fraction of the panel reserved for them, and their maximum in
- * characters.
+ * The width of the message lanes. `share` is the fraction of the panel's width that is reserved for
+ * them, and `maxWidth` is in characters.
  */
 const MESSAGE_LANE_SIZE = { share: 0.25, maxWidth: 46 } as const;
 
@@ -110,8 +110,8 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
 }
 
 /**
- * One line below the ring diagram, shown instead of the logs panel: the count of votes or replicas,
- * or else the legend of the timer bars.
+ * The line that replaces the logs panel below the ring diagram of the nodes. It shows the count of
+ * votes or replicas. If there is no count, it shows the legend of the election timer bars.
  */
 export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
   const tallySpans = firstFitting(tallyLineVariants(scene), columns - 2);

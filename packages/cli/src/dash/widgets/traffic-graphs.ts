@@ -6,10 +6,13 @@ import type { Graph, Series } from "./graph.ts";
 type Traffic = ClusterView["traffic"];
 type SampleGetter = (sample: TrafficSample) => number | null;
 
-/** Traffic counts as load after this many consecutive samples with requests, which is two seconds. */
+/**
+ * Traffic counts as sustained load once this many consecutive samples (two seconds) contain
+ * requests.
+ */
 const LOAD_MIN_SAMPLES = 4;
 
-/** Whether the graphs would show a load, and not just a few requests that someone typed. */
+/** Whether the samples show sustained load, as opposed to a few requests typed by hand. */
 export function hasLoad({ samples }: Traffic): boolean {
   let consecutiveBusySamples = 0;
   return samples.some(({ writesPerSecond, readsPerSecond }) => {
@@ -137,9 +140,9 @@ function plot(
 }
 
 /**
- * The text of an empty graph. That is "no samples yet" until a rate can be computed, which takes
- * two samples, and `idleText` afterwards. Showing a text such as "no writes" earlier would wrongly
- * suggest an idle cluster.
+ * The text of an empty graph: `idleText`, such as "no writes". Computing a rate takes two samples.
+ * Until then the text is "no samples yet", because `idleText` would wrongly suggest an idle
+ * cluster.
  */
 function emptyText({ samples }: Traffic, idleText: string): string {
   return samples.some(({ readsPerSecond }) => readsPerSecond !== null)

@@ -13,16 +13,16 @@ export interface CaptionOptions extends ClipOptions {
   /** Replaces the title, from here on. */
   readonly title?: string;
   /**
-   * A second caption, which replaces this one when a node wins an election. The story must supply
-   * it in advance, because real nodes cannot be paused at the moment of the win.
+   * The text that replaces the caption as soon as a node wins an election. It must be given in
+   * advance, because the lesson's script cannot pause real nodes at that moment.
    */
   readonly captionAfterElection?: string;
 }
 
 /**
- * Builds the film of a story. A story is a scripted Raft lesson, and its film is the animated
- * version. The recording of the story's cluster yields short animations called clips. This class
- * makes each clip a step of the film by pairing it with the current caption.
+ * Builds a film, which is the animated version of a scripted Raft lesson (a story). While the story
+ * runs, the cluster's events are recorded and cut into short animations, called clips. This class
+ * pairs each clip with the current caption. Each pair is one step of the film.
  */
 export class FilmEditor implements Film {
   readonly name: string;

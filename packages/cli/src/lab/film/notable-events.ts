@@ -17,8 +17,8 @@ import {
 } from "../../playback/trace-event.ts";
 
 /**
- * A message and the facts that decide whether to animate it. `event` is its send event, or its
- * receive event if no trace has the send.
+ * A message, and what is needed to decide whether to animate it. `event` is the message's send
+ * event, or its receive event if the send was not recorded.
  */
 interface MessageContext {
   readonly event: TraceEvent<MessageFact>;
@@ -40,9 +40,10 @@ export function isPreVote(event: TraceEvent): boolean {
 
 /**
  * Returns the events worth animating. A message is kept if it changes its receiver's state, or if
- * it is the first with its deduplication key. Equivalent messages share such a key. That leaves out
- * idle heartbeats, and the endless retries of a message that an injected fault drops.
- * @param seen - the deduplication keys seen so far; new ones are added to it
+ * no equivalent message has been seen. Messages are equivalent if they have the same deduplication
+ * key. That leaves out idle heartbeats, and the endless retries of a message that an injected fault
+ * drops.
+ * @param seen - the deduplication keys seen so far; this function adds the new keys
  */
 export function selectNotable(
   orderedEvents: readonly OrderedEvent[],
@@ -86,8 +87,8 @@ export function selectNotable(
 }
 
 /**
- * Whether a node rejects an AppendEntries or learns of a new term. The message that caused that is
- * worth animating, even if it is a heartbeat.
+ * Whether a node rejects an AppendEntries or learns of a new term in this event. Even a heartbeat
+ * is worth animating if it has such an effect.
  */
 export function isRejectionOrNewTerm({ event }: OrderedEvent): boolean {
   if (!isMessageEvent(event)) return false;

@@ -104,8 +104,9 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   /**
-   * Makes `id` start an election. A node whose term is behind would campaign in a term that the
-   * others have already used, so this expires its timer repeatedly until its term is the highest.
+   * Makes `id` start an election. If its term is behind, one election timeout would only take it to
+   * a term that the others have already used. So timeouts are forced until `id` has the highest
+   * term.
    */
   override async campaign(id: NodeId): Promise<void> {
     if (!this.isBasicRaft) return await super.campaign(id);

@@ -5,8 +5,9 @@ import type { Simulation } from "../story-runner.ts";
 import type { FilmEditor } from "./film-editor.ts";
 
 /**
- * Runs a simulated Raft scenario, and appends it to the lesson's animation, `film`. Returns
- * `scenes`: the state of every node at two points of the run, for the caller to check.
+ * Runs a simulated Raft scenario, and appends it to `film`, the animation of a `quorate lab`
+ * lesson. Returns two checkpoints of the run (`scenes`) for the caller to verify. Each holds the
+ * state of every node.
  */
 export async function addSimulation(
   film: FilmEditor,

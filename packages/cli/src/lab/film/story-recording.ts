@@ -22,14 +22,14 @@ import { isTimeout, toWaves } from "./waves.ts";
 const WAVE_DURATION_MS = 1000;
 
 /**
- * The virtual time skipped after each `takeClips` call. The narration describes only recent events,
- * so the gap keeps it from mentioning the earlier ones again.
+ * How far the virtual clock jumps after each batch of animation steps (see `takeClips`). The
+ * narration describes only recent events, so the jump keeps it from repeating the previous batch.
  */
 const NARRATION_GAP_MS = 20 * WAVE_DURATION_MS;
 
 /**
- * The fraction of their path that messages have travelled when a step ends, so that a paused
- * picture shows them.
+ * How far along its path a message is drawn when an animation step ends. It is less than 1, so that
+ * messages are still visible while playback is paused.
  */
 const FLIGHT_FRACTION_SHOWN = 0.8;
 
@@ -50,6 +50,7 @@ export interface Clip {
 export interface RecordingOptions {
   readonly ids: readonly NodeId[];
   readonly isSimulated?: boolean;
+  /** Set if leaders commit entries of older terms by counting replicas, in violation of Raft §5.4.2. */
   readonly commitsOldTermEntries?: boolean;
   readonly isSlow?: boolean;
   readonly showsPreVotes?: boolean;
@@ -273,9 +274,9 @@ export class StoryRecording {
   /** Returns a function that draws the recording as it is now, whatever is added to it later. */
   #createRenderer(): (offsetMs: number, wallMs: number) => LiveFrame {
     const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#downNodeIds)];
-    // `buildLiveFrame` treats a message as lost if the receiver's trace has been read far enough
-    // and shows no receipt. This recording leaves out events, so that would be wrong here. Claiming
-    // that no trace has been read prevents it.
+    // `buildLiveFrame` draws a message as lost if the receiver's trace has been read far enough and
+    // shows no receipt. This recording omits some events, so a missing receipt proves nothing. To
+    // turn that rule off, report every trace as read only up to time 0.
     const traceReadUntilMs = new Map(this.options.ids.map((id) => [id, 0]));
     const activity = {
       events: this.#events,
@@ -326,8 +327,9 @@ function sceneFingerprint({ nodes }: Scene): string {
       internals?.log.filter(
         ({ name, kind }) => name !== null || kind === "joint" || kind === "new",
       ),
-      // A "bare" entry is drawn as just its term. Ignore whether it is committed: the narration
-      // does not mention a follower learning that, so the change needs no step.
+      // An entry of kind "bare" is drawn as just its term, so compare only the term. When a
+      // follower learns that such an entry is committed, the narration says nothing, so no
+      // animation step is needed.
       internals?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
     ]),
   );

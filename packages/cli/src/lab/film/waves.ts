@@ -37,6 +37,7 @@ export function isTimeout(event: TraceEvent): boolean {
   );
 }
 
+/** Whether a timer, a client or a node's start caused the event, rather than a peer's message. */
 function hasOutsideCause(event: TraceEvent): boolean {
   return isTimeout(event) || ["propose", "read", "start"].includes(event.fact.kind);
 }

@@ -13,9 +13,9 @@ import {
 } from "./shared-steps.ts";
 
 /**
- * A scripted scenario that forces a tied election. It controls the order of the votes with
- * `lab.gate`, which drops or delays a node's matching messages, and returns a function that lets
- * them through again.
+ * A scripted scenario that forces a tied election. It controls the order of the votes with gates.
+ * `lab.gate` closes a gate, which drops or delays a node's matching messages. It returns a function
+ * that opens the gate again.
  */
 export const splitVote: Story = {
   name: "split-vote",

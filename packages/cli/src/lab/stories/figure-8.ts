@@ -20,9 +20,9 @@ function nodesWithEntry2(lab: StoryRunner, term: number): string {
 }
 
 function runStepA(lab: StoryRunner): Promise<void> {
-  // Step (c) must deliver entry 2 but not entry 3. It uses `lab.gate`, which drops a node's
-  // matching messages and cannot drop part of a message. So entry 2 is made large enough to need an
-  // AppendEntries of its own.
+  // Step (c) must deliver entry 2 but not entry 3. `lab.gate` can only drop whole messages, so the
+  // two entries must travel separately. `largeIndex` makes entry 2 so large that it fills an
+  // AppendEntries by itself.
   const entryTermsByNode = [[1, 2], [1, 2], [1], [1], [1]];
   return lab.begin({
     voters: 5,

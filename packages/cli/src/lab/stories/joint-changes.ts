@@ -24,7 +24,7 @@ const SPLIT_BRAIN_NOTE = "Otherwise each could elect its own leader and commit d
 
 interface PreparedChange {
   readonly client: QuorateClient;
-  /** The index that the joint entry will get. The new configuration follows it. */
+  /** The log index that the joint configuration (C_old,new) will get. C_new comes after that entry. */
   readonly index: LogIndex;
   readonly requestChange: () => Promise<string>;
 }

@@ -23,8 +23,8 @@ interface CrashScenario extends Omit<Story, "name" | "play"> {
   /** Whether the crashed leader's entry survives. */
   readonly entrySurvives: boolean;
   /**
-   * Sends the write and crashes n1. It first calls `lab.gate` to intercept messages, which controls
-   * how far the write gets. `index` is the log index that the write will have.
+   * Sends the write and crashes n1. To control how far the write gets, it first calls `lab.gate`,
+   * which intercepts a node's matching messages. `index` is the log index that the write will have.
    */
   crashLeader(lab: StoryRunner, index: LogIndex, sendWrite: () => void): Promise<void>;
 }

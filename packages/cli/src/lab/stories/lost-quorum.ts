@@ -47,8 +47,8 @@ export const lostQuorum: Story = {
 };
 
 /**
- * Commits a write on only n2 and n3, and then kills both. Resolves with the client that made this
- * lost write, and the write's revision.
+ * Commits a write on only n2 and n3, and then kills both, so the write is lost. Resolves with the
+ * writing client and the write's revision.
  */
 async function loseMajority(
   lab: StoryRunner,

@@ -1,6 +1,7 @@
 /*
- * Steps shared by several stories (scripted Raft lessons). `lab.gate` intercepts a node's messages
- * of one type. Stories intercept `PreVote` to keep a node from starting an election.
+ * Steps shared by several stories (scripted Raft lessons). `lab.gate(id, { message })` intercepts
+ * the messages of that type that node `id` sends. Stories intercept `PreVote` to keep a node from
+ * starting an election.
  */
 import type { LogIndex, MembersChange, NodeId } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";

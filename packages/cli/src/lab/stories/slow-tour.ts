@@ -5,8 +5,8 @@ import { tour } from "./partitions.ts";
 import { logHasPut, formatLeaderIds, outcomeOf } from "./shared-steps.ts";
 
 /**
- * The animated version of the tour, for a terminal. Its nodes run in slow mode, and their elections
- * follow real random timeouts.
+ * The animated version of `quorate tour`, a guided introduction to Raft. Its nodes run in slow
+ * mode, and their elections are triggered by real random timeouts.
  */
 export const slowTour: Story = {
   ...tour,
@@ -126,7 +126,8 @@ async function untilStableLeader(lab: StoryRunner, ids: readonly NodeId[]): Prom
     role === "leader" &&
     nodes().every((one) => one.leaderId === nodeId && one.lastApplied === lastLogIndex);
   await lab.until("a leader is elected", () => formatLeaderIds(nodes()) !== "");
-  // The viewer can watch the election while the logs catch up.
+  // `showLogs` adds the election to the animation now, so that it plays while we wait for the logs
+  // to catch up.
   await lab.showLogs();
   await lab.until("the nodes follow one leader", () => nodes().some(isStableLeader));
   return formatLeaderIds(nodes());

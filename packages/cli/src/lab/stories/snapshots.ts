@@ -37,8 +37,9 @@ export const compaction: Story = {
     await lab.caption(
       "These nodes take a snapshot after 32 KiB of log, and a client now writes that much. Each node then saves its keys and values by itself: no message is needed.",
     );
-    // `isBasicRaft` is set when this story is recorded as an animation. There, a single large write
-    // triggers the first snapshot, so that the viewer can watch it being taken.
+    // When recorded as an animation, this story runs on simplified Raft without pre-votes
+    // (`isBasicRaft`). In that case, trigger the first snapshot with a single large write, so that
+    // the viewer can watch the snapshot being taken.
     if (lab.isBasicRaft) {
       await client.put("big", FILLER_VALUE.repeat(9));
       await lab.until("all nodes have a snapshot", () =>

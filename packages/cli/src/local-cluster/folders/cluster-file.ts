@@ -39,8 +39,8 @@ export function readClusterFile(stateRoot: string, name: string): ClusterFile | 
 }
 
 /**
- * Writes `cluster.json` durably. It records this folder's path and fingerprint as `home`, so that a
- * later move or copy can be detected.
+ * Writes `cluster.json` durably. The file's `home` field records the path and a fingerprint
+ * (`mark`) of the cluster's folder, to detect later that the folder was moved or copied.
  */
 export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void {
   const folder = join(stateRoot, cluster.name);

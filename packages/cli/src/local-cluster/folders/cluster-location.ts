@@ -9,13 +9,14 @@ import { readOrRebuildClusterFile } from "./rebuild-description.ts";
 import type { StoredCluster } from "./stored-cluster.ts";
 
 /**
- * Whether a cluster's folder is the original or a copy.
- * - `own`: the original, even if it was moved or restored. `original` is null.
- * - `copy`: the original is in the folder `original`.
- * - `unclear`: `original` holds the same cluster, and there is no evidence of which is the copy.
+ * Whether a local cluster's folder is the original or a copy. The values of `kind` are:
+ * - `own`: this folder is the original, even if it was moved or restored.
+ * - `copy`: this folder is a copy.
+ * - `unclear`: another folder holds the same cluster, and nothing shows which is the copy.
  */
 export interface ClusterLocation {
   readonly kind: "own" | "copy" | "unclear";
+  /** The path of the other folder that holds the same cluster. Null if `kind` is `own`. */
   readonly original: string | null;
   /** Whether the nodes are in the cluster's own folder, rather than one chosen with `up --dir`. */
   readonly isDataInClusterFolder: boolean;
@@ -24,7 +25,10 @@ export interface ClusterLocation {
    * wrote the file.
    */
   readonly isRecorded: boolean;
-  /** Whether the recorded location could be examined. If not, the original may still be there. */
+  /**
+   * Whether the path recorded in `cluster.json` could be examined. If not, the original may still
+   * be at that path.
+   */
   readonly isRecordedPathChecked: boolean;
 }
 
@@ -40,6 +44,10 @@ export const NEW_CLUSTER_LOCATION: ClusterLocation = {
 /** A cluster folder that might be the original. */
 interface Candidate {
   readonly folder: string;
+  /**
+   * The contents of the folder's `cluster.json`. Its `home` field records the folder's `path` and
+   * fingerprint (`mark`) as they were when the file was written.
+   */
   readonly stored: StoredCluster;
   /** The path of the cluster's folder when its `cluster.json` was written. */
   readonly recordedPath: string;
@@ -80,7 +88,7 @@ export function originalName(stored: StoredCluster): string {
   return stored.clusterId.replace(/-[0-9a-f]{12}$/u, "");
 }
 
-/** Whether the folder has that cluster's `cluster.json`, and not just its nodes. */
+/** Whether `folder` has a `cluster.json` for `clusterId`. Node data alone does not count. */
 function hasClusterFile(folder: string, clusterId: ClusterId): boolean {
   return (
     isAccessible(join(folder, "cluster.json")) && storedClusterAt(folder)?.clusterId === clusterId
@@ -183,8 +191,8 @@ function classify(stateRoot: string, self: Candidate): Classification {
 }
 
 /**
- * Locates data placed by `up --dir`: at the recorded path, or moved along with the cluster's
- * folder.
+ * Finds the nodes' data for a cluster created with `up --dir`. The data is either still at its
+ * recorded path, or was moved along with the cluster's folder.
  */
 function locateExternalData({ folder, stored, recordedPath }: Candidate): string {
   const movedPath = resolve(folder, relative(recordedPath, stored.directory));
@@ -209,7 +217,8 @@ export function locateCluster(
 }
 
 /**
- * The error for starting or changing a copy. It names both folders, and never advises deleting one.
+ * Creates the error for an attempt to start or change a copied cluster. It names both folders, and
+ * never advises deleting either.
  */
 export function copyError(
   stateRoot: string,

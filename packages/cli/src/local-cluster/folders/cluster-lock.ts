@@ -25,7 +25,7 @@ export interface ClusterLock extends Disposable {
 
 const RETRY_INTERVAL_MS = 25;
 
-/** One numbered lock file. Each acquisition of the lock creates the next. */
+/** One numbered lock file. Each acquisition of the lock creates a file with the next number. */
 interface LockGeneration {
   readonly number: number;
   /** Null if released. */
@@ -61,7 +61,7 @@ function highestGeneration(directory: string, name: string): LockGeneration {
       if (statSync(path).size === 0) return { number, holder: null };
       return { number, holder: parseHolder(readFileSync(path, "utf8")) };
     } catch (error) {
-      // A newer generation removed this one between the listing and the read.
+      // A new holder removed this file after it was listed, so list the files again.
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }
   }
@@ -69,7 +69,7 @@ function highestGeneration(directory: string, name: string): LockGeneration {
 
 /**
  * Returns null for an empty or truncated lock file. The contents are written before the file is
- * linked into place, so only a power cut truncates it, and its holder is then dead.
+ * linked into place, so only a power cut can leave partial contents. The holder is then dead.
  */
 function parseHolder(text: string): ProcessIdentity | null {
   try {
@@ -132,7 +132,7 @@ function release(path: string): void {
 interface LockRequest {
   readonly stateRoot: string;
   readonly clusterName: string;
-  /** How long to wait for another command that holds it. */
+  /** How long to wait if another command holds the lock. */
   readonly waitMs: number;
   readonly signal: AbortSignal | null;
   /** Called once, when another command holds the lock. */

@@ -91,9 +91,9 @@ function removeManagedFiles(path: string, managed: ManagedFiles, followsLinks: b
 }
 
 /**
- * Whether deletion may follow symlinks, which requires that the cluster folder is certainly the
- * original. The user may have copied the folder, and the symlinks in a copy still point to the
- * original cluster's data.
+ * Whether deletion may follow symlinks. That is safe only if the cluster folder is known not to be
+ * a copy made by the user, because the symlinks in a copy still point to the original cluster's
+ * data.
  */
 function mayFollowLinks({ kind, isRecordedPathChecked }: ClusterLocation): boolean {
   return kind === "own" && isRecordedPathChecked;
@@ -122,8 +122,8 @@ function mayDelete(location: ClusterLocation, folder: string, ownership: Ownersh
 }
 
 /**
- * Deletes a node's files, unless they belong to another cluster. Returns the paths that remain in
- * its folder, or the folder itself.
+ * Deletes a node's files, unless they belong to another cluster. Returns the paths that were kept.
+ * If the whole node was skipped, that is just the path of its folder.
  */
 export function deleteNode(cluster: ClusterFile, location: ClusterLocation, id: NodeId): string[] {
   const folder = nodeFolder(cluster.directory, id);

@@ -9,8 +9,8 @@ import { realPathOf } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
 
 /**
- * Names that do not count as data: left by a new volume, an exited process or an interrupted
- * bootstrap.
+ * File names that do not count as data. `lost+found` comes with a new volume, `lock` is left by an
+ * exited process, and `raft.db.bootstrap-*` by an interrupted bootstrap.
  */
 const NON_DATA_NAMES = /^(?:lost\+found|lock|raft\.db\.bootstrap-.*)$/u;
 

@@ -17,8 +17,8 @@ export function listFolder(folder: string): string[] {
 }
 
 /**
- * How much of a node's database is searched for the cluster id. The row that holds it is in one of
- * the first pages.
+ * How many bytes at the start of a node's database are searched for the cluster id. The id is
+ * stored in one of the first pages.
  */
 const DATABASE_HEAD_BYTES = 1024 * 1024;
 const LOG_HEAD_BYTES = 64 * 1024;
@@ -49,7 +49,8 @@ export type Ownership = "ours" | "foreign" | "unknown";
 export function detectOwnership(folder: string, clusterId: ClusterId): Ownership {
   const id = basename(folder);
   const database = readPart(join(folder, "data", "raft.db"), 0, DATABASE_HEAD_BYTES);
-  // SQLite stores a row's strings verbatim and contiguously, so the database need not be opened.
+  // One row holds the cluster id followed by the node id. SQLite stores a row's strings verbatim
+  // and back to back, so a search of the raw bytes finds them.
   if (database?.includes(clusterId + id) === true) return "ours";
   if (database?.toString("latin1", 0, SQLITE_MAGIC.length) === SQLITE_MAGIC) return "foreign";
   // A node writes its whole configuration to its log at every start.

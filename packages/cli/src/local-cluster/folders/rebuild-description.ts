@@ -51,8 +51,9 @@ function parseMember(path: string, fields: JsonFields): Omit<LocalNode, "joining
 }
 
 /**
- * Derives the port offsets from a node's logged configuration. For a local node, the HTTP and etcd
- * settings are bare port numbers, without a host.
+ * Computes how far a node's HTTP and etcd ports are from its main port, using its logged
+ * configuration. For a local node, the HTTP and etcd settings are bare port numbers, without a
+ * host.
  */
 function parsePortOffsets(config: JsonFields): PortOffsets {
   const offsetOf = (name: string): number =>

@@ -23,8 +23,8 @@ export interface RunFile extends ProcessIdentity {
 }
 
 /**
- * Reads a node's `run.json`, or returns null if it is missing or damaged. That is harmless, because
- * a running process can also be found without the file, and nothing else depends on the file.
+ * Reads a node's `run.json`, or returns null if the file is missing or damaged. Losing the file is
+ * harmless: a running process can be found in other ways, and nothing else depends on the file.
  * @throws CommandError `failed` if the file cannot be read.
  */
 export function readRunFile(nodeDirectory: string): RunFile | null {

@@ -8,14 +8,14 @@ import { type JsonFields, readJsonFields } from "./json-file.ts";
 export const FORMAT_VERSION = 2;
 
 /**
- * The `formatVersion` in a secure cluster's `cluster.json`. It has its own number so that earlier
- * releases reject the file: they would start the nodes without the cluster key.
+ * The `formatVersion` in a secure cluster's `cluster.json`. A separate version makes earlier
+ * releases reject the file. Otherwise they would start the nodes without the cluster key.
  */
 export const SECURE_FORMAT_VERSION = 3;
 
 /**
- * The `formatVersion` while a restore is unfinished. It has its own number so that earlier releases
- * reject the file: they would bootstrap an empty cluster.
+ * The `formatVersion` while a restore is unfinished. A separate version makes earlier releases
+ * reject the file. Otherwise they would bootstrap an empty cluster.
  */
 export const RESTORING_FORMAT_VERSION = 4;
 
@@ -79,8 +79,8 @@ export interface LocalNode {
   readonly host: string;
   readonly port: number;
   /**
-   * Whether the node has yet to run for the first time and join the cluster. Until then, it has no
-   * data folder.
+   * True for an added node until its first start, when it joins the cluster. Such a node has no
+   * data folder yet.
    */
   readonly joining: boolean;
 }
@@ -107,7 +107,7 @@ export interface ClusterFile extends PortOffsets {
   readonly maxTxnOps?: number;
   /** Whether the nodes run in slow mode (`--slow`). */
   readonly slow?: boolean;
-  /** The nodes' setting `app`: the absolute path of a module. */
+  /** The absolute path of the application module that the nodes run (`--app`). */
   readonly app?: string;
   /**
    * The backup that an unfinished `up --from` is restoring. While this is set, nodes without data
@@ -134,7 +134,10 @@ export interface StoredCluster extends ClusterFile {
 export interface FolderIdentity {
   /** The folder's path at the time of writing. */
   readonly path: string;
-  /** A fingerprint that survives a rename within the file system, but not a copy. */
+  /**
+   * A fingerprint of the folder. It stays the same if the folder is moved within its file system,
+   * but differs for a copy.
+   */
   readonly mark: string;
 }
 

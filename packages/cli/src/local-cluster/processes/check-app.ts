@@ -23,9 +23,9 @@ const READ_ONLY_FLAGS = ["--permission", "--allow-fs-read=*", "--no-experimental
  * How thoroughly an application module is checked.
  * - `link`: checks only the syntax and the imports.
  * - `run`: also creates the application, under the node name n1.
- * - `{ runAs }`: like `run`, but under a name that no node uses. A module may derive its file names
- * from the node name, and must not touch a running node's files. `runAs` is the name of a node
- * about to be added, or else a placeholder such as n0.
+ * - `{ runAs }`: like `run`, but under the unused node name `runAs`. This protects a running node's
+ * files, because a module may derive its file names from the node name. `runAs` is the name of a
+ * node about to be added, or else a placeholder such as n0.
  */
 type CheckDepth = "link" | "run" | { readonly runAs: string; readonly isPlaceholderName: boolean };
 
@@ -37,10 +37,10 @@ interface ModuleProblem {
 }
 
 /**
- * The most thorough check of an application module that cannot harm the running nodes. If the
- * cluster has several nodes, the module already copes with several instances on this machine, so
- * one more is harmless. A module written for a single node may not: a second instance might reset a
- * file that the node is using.
+ * Chooses the most thorough check of an application module that is still safe for the running
+ * nodes. Running the module creates an extra instance of the application. That is harmless if the
+ * cluster has several nodes, because several instances already share this machine. With a single
+ * node, an extra instance might reset a file that the node is using.
  * @param newId The node that the command will create, if any. No files are in use under that name.
  */
 export function safeAppCheckDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {

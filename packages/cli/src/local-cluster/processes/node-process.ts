@@ -30,7 +30,10 @@ export interface SpawnedNode {
   readonly run: RunFile;
   /** Rejects with the logged errors when the process exits. Never resolves. */
   readonly exited: Promise<never>;
-  /** Call once the start is over, so that a later exit is not reported as a failed start. */
+  /**
+   * Call when the node has finished starting, so that a later exit is not reported as a failed
+   * start.
+   */
   readonly ignoreExit: () => void;
 }
 
@@ -175,7 +178,7 @@ function rejectAtExit(child: ChildProcess, node: LocalNode, nodeDirectory: strin
       );
     });
   });
-  // Without this, a rejection after the wait would count as unhandled.
+  // Prevents an unhandled rejection if the process exits when nobody awaits `exited` any more.
   exited.catch(() => undefined);
   return exited;
 }

@@ -26,20 +26,32 @@ export interface LocalNodeReport {
   readonly state: LocalNodeState;
   /** Null while it is down. */
   readonly pid: number | null;
-  /** The process that was started last, running or not; null before the first start. */
+  /**
+   * The `run.json` record of the node's latest process, which may have exited. Null before the
+   * first start.
+   */
   readonly run: RunFile | null;
   /** Whether the last process's pid has been reused by another program. */
   readonly pidRecycled: boolean;
-  /** Its data was deleted after it had run, so it must not restart under this name (Raft §5.2). */
+  /**
+   * Whether the node's data was deleted after the node had run. It has then forgotten its votes, so
+   * it must not restart under the same name (Raft §5.2).
+   */
   readonly dataLost: boolean;
-  /** Its data is from before a restore or recovery, so it refuses to start. */
+  /**
+   * Whether a restore or recovery of the cluster has made the node's data obsolete. The node then
+   * refuses to start.
+   */
   readonly dataReplaced?: boolean;
   /**
-   * If the node's last start failed, the data directory that it failed to start from. A start has
-   * failed if the process exited during startup without having been stopped.
+   * The node's data directory if its last start failed, and otherwise null. A start has failed if
+   * the process exited by itself during startup.
    */
   readonly failedOn?: string | null;
-  /** Why its state is unknown or it cannot run here, or null. */
+  /**
+   * A problem with the node's folder: it is unreadable, or belongs to a duplicate of another
+   * cluster's folder. Null if there is none.
+   */
   readonly trouble: string | null;
   readonly dataDirectory: string;
   readonly logPath: string;

@@ -55,7 +55,7 @@ function startTimeToTimestamp(startTime: string): string {
 }
 
 /**
- * Finds the process running in a node's folder by scanning `/proc`, without the pid that is
+ * Finds the process running in a node's folder by scanning `/proc`. It does not rely on the pid
  * recorded in `run.json`. Null if none is found.
  */
 export function findProcessIn(

@@ -55,7 +55,7 @@ function isProgressOfProcess(reported: unknown, pid: number): reported is StartP
 /**
  * The startup progress of a node that refuses connections, or null if it is not starting.
  * `reported` is the result of {@link readStartProgress}. Without a report, a running process counts
- * as starting at 0 % until its first handshake. Its `bootId` is null until then.
+ * as 0 % started until it first answers a handshake. `run.bootId` is null until then.
  */
 export function inferStartProgress(
   { pid, run }: { readonly pid: number | null; readonly run: Pick<RunFile, "bootId"> | null },

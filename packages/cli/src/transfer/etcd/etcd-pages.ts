@@ -5,8 +5,8 @@ import { CommandError } from "../../shell/errors.ts";
 import type { EtcdSource } from "./etcd-source.ts";
 
 /**
- * The target size of a page. etcd limits a page only by its number of keys, so the key limit is
- * recomputed from the size of the previous page.
+ * The target size of a page. etcd can limit the number of keys in a page, but not its bytes. So the
+ * key limit is recomputed from the size of the previous page.
  */
 const TARGET_PAGE_BYTES = 4 * 1024 * 1024;
 const FIRST_PAGE_KEY_LIMIT = 16;

@@ -36,8 +36,8 @@ export class EtcdSource {
   readonly #settings: SourceSettings;
   readonly #clients: readonly etcd.EtcdClient[];
   /**
-   * The login at each member. Concurrent calls share it, because every login costs etcd a slow
-   * password hash.
+   * The pending or completed login for each member. Concurrent calls share one login, because etcd
+   * computes a slow password hash for each.
    */
   readonly #logins = new Map<etcd.EtcdClient, Promise<void>>();
   #clientIndex = 0;
@@ -113,8 +113,8 @@ export class EtcdSource {
   }
 
   /**
-   * Rejects a response from a different etcd cluster than the first, because revisions of two
-   * clusters are not comparable.
+   * Rejects a response whose cluster id differs from that of earlier responses, because revisions
+   * of two clusters are not comparable.
    */
   #checkClusterId<Response>(client: etcd.EtcdClient, response: Response): Response {
     const clusterId = (response as etcd.HeaderResponse).header?.clusterId ?? null;
@@ -143,7 +143,7 @@ function unreachableError(failures: ReadonlyMap<string, string>): CommandError {
   });
 }
 
-/** Turns a refusal of etcd into the command's error. Other errors are returned as they are. */
+/** Converts an error reply from etcd to a CommandError. Other errors are returned unchanged. */
 export function explainRefusal(error: unknown): unknown {
   if (!(error instanceof etcd.EtcdError)) return error;
   const what = `etcd refused: ${error.message.replace(/^etcdserver: /u, "")}`;

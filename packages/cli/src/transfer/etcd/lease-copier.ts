@@ -5,7 +5,7 @@ import type { EtcdSource } from "./etcd-source.ts";
 
 const IN_FLIGHT_MAX = 32;
 
-/** Grants etcd's leases in Quorate, with their ids and the time that they have left. */
+/** Recreates etcd's leases in Quorate, with the same ids and remaining TTLs. */
 export class LeaseCopier {
   /** The number of leases that were granted. A lease that already exists is left as it is. */
   grantedCount = 0;

@@ -9,10 +9,7 @@ import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
 import { Rotation } from "./rotation.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
-/**
- * An injected partition expires by itself after this time, which is longer than a run keeps any
- * partition in place.
- */
+/** An injected partition expires by itself after this time. A run normally heals it much sooner. */
 const PARTITION_TTL_MS = 60_000;
 const PROOF_TIMEOUT_MS = 3_000;
 const POLL_MS = 20;

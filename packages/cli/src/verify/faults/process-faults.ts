@@ -29,8 +29,8 @@ interface Victims {
 }
 
 /**
- * Takes the next group from the rotation, and chooses the nodes for it. If no nodes match, returns
- * a `missed` event and puts the group back, to be tried again later.
+ * Chooses the nodes for the next fault. `victimGroups` supplies the groups in turn. If no nodes
+ * match the group, returns a `missed` event and puts the group back, to be tried again later.
  */
 function nextVictims(
   victimGroups: Rotation<VictimGroup>,

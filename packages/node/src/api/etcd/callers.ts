@@ -45,8 +45,8 @@ export class Callers {
   }
 
   /**
-   * Returns the same object for the calls of a connection that have the same credentials.
-   *
+   * Returns the caller who sent the call. Calls with the same connection and credentials get the
+   * same `Caller` object.
    * @throws EtcdError if the call's token is not valid. Clients then log in again.
    */
   identify({ connection, token }: Call): Caller {
@@ -83,7 +83,10 @@ export class Callers {
     return budgetOwner(caller, this.#nodeParts.service.access.policy);
   }
 
-  /** Call once a password has been accepted. Returns a token for its user. */
+  /**
+   * Records a login, and returns a token for the user. The password must already have been
+   * verified.
+   */
   logIn(connection: ClientConnection, { principal }: Caller): string {
     assert(this.#tokens !== null, "a node without a certificate has accepted a password");
     const { user, version } = passwordCredential(principal);

@@ -18,15 +18,16 @@ export const LOGIN_FAILED: EtcdError = etcdError(
 );
 
 /**
- * - `transient`: the error clears by itself, once there is a leader or the load has passed.
- * - `recorded`: the store returned the error when it applied the write. The write's session records
+ * What a retry can expect after an error:
+ * - `transient`: the error clears by itself, once there is a leader or the overload ends.
+ * - `recorded`: the store returned the error when it applied the write. The client's session caches
  * that result, so every retry gets the same error.
  */
 type RefusalKind = "transient" | "recorded" | "other";
 
 /**
- * How a native error is reported to etcd clients. `text` is null if etcd has no equivalent; the
- * client then gets the node's own message.
+ * How an error of Quorate's own (native) protocol is reported to etcd clients. `text` is null if
+ * etcd has no equivalent; the client then gets the node's own message.
  */
 type RefusalMapping = readonly [kind: RefusalKind, status: number, text: string | null];
 

@@ -6,8 +6,9 @@ import type { Call, Handlers } from "./rpc.ts";
 
 const POLL_MS = 10;
 /**
- * Long enough to elect a leader and commit two entries, and shorter than etcdctl's timeout, so that
- * etcdctl prints our error.
+ * How long a call waits for the store to reach revision 1. Getting there takes an election and two
+ * committed entries. The limit is below etcdctl's timeout, so that etcdctl prints our error rather
+ * than timing out.
  */
 const WAIT_MAX_MS = 4000;
 
@@ -21,8 +22,9 @@ type Dependencies = Pick<NodeParts, "clock" | "slow"> & {
 type AnyHandler = (...parameters: unknown[]) => Promise<unknown>;
 
 /**
- * Holds back every call while the store is at revision 0, which etcd's clients take for "no revision".
- * A leader moves an empty store to revision 1 as soon as it learns that a member serves this API.
+ * Delays every call while the store is at revision 0, because etcd's clients read 0 as "no
+ * revision". The leader moves an empty store to revision 1 as soon as it learns that a member
+ * serves the etcd API.
  */
 export function delayUntilFirstRevision(
   dependencies: Dependencies,

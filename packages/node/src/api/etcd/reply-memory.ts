@@ -8,8 +8,8 @@ export const UNRESERVED_MAX_BYTES = 2048;
 
 /**
  * Builds a reply whose size is not known in advance, within the memory budget. As `read` collects
- * data, it must call `fitsBudget` with the size so far, and return null if the answer is false.
- * This function then waits until that much memory is reserved, and calls `read` again.
+ * data, it must call `fitsBudget` with the size so far. If `fitsBudget` returns false, `read` must
+ * give up and return null. `read` is then called again, once that much memory has been reserved.
  * @throws EtcdError
  */
 export async function readWithinBudget<Reply>(
@@ -59,10 +59,11 @@ export class ReplyMemory {
   }
 
   /**
-   * Releases the reservation, and waits for a new one of `bytes`. `clientReadProgress` returns a
-   * counter that changes when the client reads earlier replies, which frees memory. So if the
-   * counter has changed during the wait, a refused reservation is retried. There is no retry if
-   * `bytes` would not fit even with those replies freed.
+   * Releases the reservation, and waits for a new one of `bytes`.
+   * The budget may refuse because the client's unread replies still occupy memory. In that case the
+   * wait is repeated for as long as the client keeps reading, unless `bytes` is more than waiting
+   * can ever make available.
+   * @param clientReadProgress - returns a counter that changes whenever the client reads
    * @throws EtcdError
    */
   async awaitReservation(bytes: number, clientReadProgress: () => number = () => 0): Promise<void> {

@@ -1,6 +1,6 @@
 /*
- * The interface between the etcd services and a call. The transport implements it, for gRPC and for
- * the JSON gateway.
+ * The interfaces through which the etcd services handle an RPC call. The transport implements them,
+ * both for gRPC and for the JSON gateway.
  */
 import type { Identity } from "@quorate/wire";
 import type {
@@ -14,18 +14,18 @@ import type {
 import type { Account } from "../../budget/account.ts";
 import type { Caller } from "../../service/request-context.ts";
 
-/** One client's connection. The same object is passed with all of its calls. */
+/** One client's connection. All calls on the connection share this object. */
 export interface ClientConnection {
   /** The client's `host:port`. */
   readonly address: string;
   readonly isEncrypted: boolean;
-  /** From its verified certificate. */
+  /** The identity in the client's verified certificate, if any. */
   readonly identity: Identity | null;
   /** Calls `listener` when the connection closes, or immediately if it is already closed. */
   onClose(listener: () => void): void;
   /**
    * Records that `caller` has logged in on this connection. The connection counts as authenticated
-   * as long as any such caller is still a valid user.
+   * while at least one of the recorded callers is still a valid user.
    */
   noteLogin(caller: Caller): void;
   /**
@@ -47,7 +47,7 @@ export interface Call {
    * chosen by the call's user, because one connection from a proxy carries the calls of many users.
    */
   readonly account: Account;
-  /** From the metadata `token` or `authorization`. */
+  /** The auth token, from the request's `token` or `authorization` header. */
   readonly token: string | null;
   /** The client would rather fail than wait for an election. */
   readonly requiresLeader: boolean;
@@ -74,8 +74,8 @@ export interface Call {
   noteWaiting(): void;
   readonly encoding: "grpc" | "json";
   /**
-   * Sends the next part of a unary reply, for a handler that encodes the reply and accounts for its
-   * memory itself. The last part ends the call. `onSent` is called once `bytes` are no longer
+   * Sends the next part of a unary reply. It is meant for handlers that do their own encoding and
+   * memory accounting. The last part ends the call. `onSent` is called once `bytes` are no longer
    * needed, even if the client has gone.
    */
   sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void;
@@ -83,16 +83,19 @@ export interface Call {
 
 /** The responses of a streaming call. */
 export interface ResponseStream<Response> {
-  /** False while the client does not keep up. A service that can wait sends nothing then. */
+  /** False while the client reads too slowly. A service should then delay its responses if it can. */
   readonly isWritable: boolean;
   /** Encodes `response` before it returns. Does nothing once the call has ended. */
   send(response: Init<Response>): void;
   readonly encoding: Call["encoding"];
-  /** Like {@link send}, for the next bytes of a response that the service has encoded. */
+  /**
+   * Sends the next bytes of a response that the service has already encoded. Does nothing once the
+   * call has ended.
+   */
   write(bytes: Buffer): void;
   /** Sets the function to call whenever the stream becomes writable again. */
   onDrain(listener: () => void): void;
-  /** Backpressure on the client's requests. */
+  /** Pauses or resumes reading the client's requests, to apply backpressure. */
   setPaused(isPaused: boolean): void;
   /** Ends the call, successfully unless `error` is given. */
   end(error?: EtcdError): void;

@@ -31,8 +31,9 @@ const LEASE_HOLDER_WAIT_MS = 250;
  */
 const FAIL_FAST_MS = 1000;
 /**
- * How much input a socket may buffer while reading is paused. `mayPauseReading` uses this to limit
- * all paused connections together to an eighth of the users' memory pool.
+ * How much input a socket may buffer while reading is paused. `mayPauseReading` limits the number
+ * of paused connections, so that their buffers total at most an eighth of the memory pool
+ * `budget.users`.
  */
 const PAUSED_INPUT_MAX_BYTES: number = 160 * 1024;
 
@@ -46,8 +47,8 @@ export interface ClientMemoryOptions {
 }
 
 /**
- * The memory budget account of one native connection. Its charge tracks the size of the
- * connection's buffers.
+ * Charges the memory of one native-protocol connection to the node's memory budget. The amount
+ * charged follows the size of the connection's buffers.
  */
 export class ClientMemory implements CallerMemory {
   readonly account: Account;
@@ -68,11 +69,12 @@ export class ClientMemory implements CallerMemory {
     this.account.charge("connections", connectionBytes(connection.isEncrypted));
   }
 
+  /** The most memory that a single request can be granted. */
   get largestBytes(): number {
     return this.account.largestBytes;
   }
 
-  /** Whether reading may pause while a frame waits for its memory. */
+  /** Whether the node may stop reading the socket until there is memory for an incoming frame. */
   get mayPauseReading(): boolean {
     const { waitingCount, capacityBytes } = this.#options.budget.users;
     return this.#waitMaxMs() === null && waitingCount * PAUSED_INPUT_MAX_BYTES <= capacityBytes / 8;
@@ -92,7 +94,8 @@ export class ClientMemory implements CallerMemory {
 
   /**
    * Like {@link Account.reserve}, but cuts the wait short after a recent refusal or if the client
-   * holds a lease. The connection's later requests are queued behind this one.
+   * holds a lease. This matters because a waiting request blocks all later requests on its
+   * connection.
    */
   reserve(
     use: MemoryUse,
@@ -151,8 +154,8 @@ export class ClientMemory implements CallerMemory {
 }
 
 /**
- * Waits until there is memory for a connection's next message. The caller charges that memory once
- * the message exists.
+ * Waits until the budget has room for a connection's next message. The room does not stay reserved:
+ * the caller must charge the bytes itself once it has the message.
  */
 export class MemoryWait {
   readonly #memory: Pick<Account, "reserve">;

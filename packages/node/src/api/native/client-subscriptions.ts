@@ -19,7 +19,7 @@ export interface ClientSubscriptionsOptions {
   /** Whether the client can decode audit events. */
   readonly supportsAccessControl: boolean;
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
-  /** A message of the stream could not be encoded. */
+  /** Called when a message of a subscription cannot be encoded. */
   readonly onEncodeError: (requestId: RequestId, error: unknown) => void;
 }
 
@@ -45,8 +45,8 @@ export class ClientSubscriptions implements StreamSink {
       refuse(requestId, subscription);
       return;
     }
-    // A subscription may use the memory budget's reserve, because an operator must be able to
-    // inspect a node whose budget is full.
+    // `true` lets the subscription use memory that is kept in reserve. An operator must be able to
+    // inspect a node whose normal memory budget is used up.
     const memoryRefusal = this.#options.memory.tryCharge("watches", SUBSCRIPTION_BYTES, true);
     if (memoryRefusal !== null) {
       subscription.end();
@@ -70,7 +70,7 @@ export class ClientSubscriptions implements StreamSink {
     }
   }
 
-  /** Ends the subscriptions whose caller has lost the right to them. */
+  /** Ends the subscriptions for which the client no longer has permission. */
   endUnauthorized(): void {
     for (const [requestId, subscription] of this.#subscriptions) {
       const refusal = subscription.recheck();

@@ -9,9 +9,10 @@ export function isLongPoll(request: ClientRequest): boolean {
 
 /**
  * Tracks one connection's long polls: queries that wait for the application's state to change. Like
- * watches, they are limited only by the memory budget. They do not count as pending requests,
- * because the node stops reading a connection that has too many of those. It would then never read
- * the command that the queries wait for.
+ * watches, they are limited only by the memory budget.
+ * Counting them as pending requests could cause a deadlock. The node stops reading from a
+ * connection that has too many pending requests, and the next unread request may be the very
+ * command that the queries wait for.
  */
 export class ClientWaiters {
   readonly #memory: CallerMemory;

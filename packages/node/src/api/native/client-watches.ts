@@ -16,12 +16,15 @@ const WATCH_OVERHEAD_BYTES = 2560;
  * The message's real size is charged later.
  */
 const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
-/** Each message is charged at least this many bytes of the scheduler's budget. */
+/**
+ * The reply scheduler limits how many bytes it sends before yielding. Each message counts as at
+ * least this many bytes.
+ */
 const MESSAGE_MIN_CHARGE_BYTES = 1024;
 /**
- * One message of events can be addressed to at most this many additional watches. The client
- * creates records for all of them before the application can consume any, so this bounds the
- * client's memory per socket read.
+ * A message of events is built for one watch, and can also be addressed to at most this many other
+ * watches. The client creates event objects for every recipient before the application can consume
+ * any. So this limit bounds the client's memory per socket read.
  */
 const EXTRA_RECIPIENTS_MAX = 63;
 
@@ -51,11 +54,14 @@ export class ClientWatches implements WatchSink, ReplySource {
   readonly #watches = new Map<RequestId, RevocableWatch>();
   /** Watches that may have events, in round-robin order. */
   readonly #readyWatchIds = new Set<RequestId>();
-  /** Reused between calls: a new iterator would scan all deleted entries again. */
+  /**
+   * The position in `#readyWatchIds`. It is kept between calls, because a new Set iterator would
+   * have to skip all deleted entries again.
+   */
   #readyIterator = this.#readyWatchIds.values();
   /**
-   * The watch to serve next. Its turn came while recipients were added to the last message, but it
-   * could not join them.
+   * A watch that is served before all others. `#withExtraRecipients` took it from the queue, but
+   * found that it could not share that message. Remembering it here preserves its turn.
    */
   #nextToServe: RequestId | null = null;
 
@@ -156,9 +162,10 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   /**
-   * Requests memory for the next message. After a refusal it normally asks again, and the watches
-   * fall behind while they wait. It returns the refusal, which ends a watch, only if waiting cannot
-   * help. That is the case when open connections and watches hold the memory.
+   * Requests memory for the next message. If the request is refused, this method normally asks
+   * again, and the watches fall behind while they wait. But waiting cannot free memory that is held
+   * by open connections and watches. If those leave too little, the refusal is returned, and the
+   * caller ends a watch with it.
    */
   #requestMemory(): "granted" | "wait" | Refusal {
     const { account, largestBytes } = this.#options.memory;
@@ -174,8 +181,8 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   /**
-   * Addresses `message` also to the next ready watches, for as long as they would receive the same
-   * events.
+   * Adds more recipients to `message`. It takes the ready watches in order, and stops at the first
+   * one that would not receive the same events.
    */
   #withExtraRecipients(message: WatchEvents): WatchEvents {
     const alsoFor: RequestId[] = [];

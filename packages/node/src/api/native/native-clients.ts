@@ -41,9 +41,9 @@ export class NativeClients {
 
   /**
    * Checks whether a connection may count against `newOwner` instead of `oldOwner`, as happens at a
-   * login. The new owner needs the same capacity as for a new connection. If another node uses the
-   * connection to forward requests, only memory is checked. Returns the refusal, or null if the
-   * change is allowed.
+   * login. The new owner needs a connection slot and memory, as for a new connection.
+   * `isForwardingLink` means that another node forwards requests over this connection, in which
+   * case only memory is checked. Returns the refusal, or null if the change is allowed.
    */
   checkOwnerChange(
     oldOwner: Owner,

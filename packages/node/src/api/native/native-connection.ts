@@ -80,14 +80,16 @@ const PENDING_REQUESTS_MAX = 512;
  */
 const PENDING_PUT_MAX_BYTES = 4 * 1024 * 1024;
 
-/** The longest time that a silent client's connection is kept open because the client holds a lease. */
+/** A lease holder's connection stays open while the client is silent, but for at most this long. */
 const LEASE_HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class NativeConnection implements ConnectionHandlers {
+  /** Pauses reading from the connection, or discards a request, when the node has no room for more. */
   readonly admission: RequestAdmission;
   readonly #options: NativeConnectionOptions;
   readonly #memory: ClientMemory;
+  /** Holds requests back while the client's identity or permissions are being checked. */
   readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
   readonly #requestTimer: RequestTimer | null;
@@ -211,8 +213,8 @@ export class NativeConnection implements ConnectionHandlers {
   onMessage(message: WireMessage, bodyBytes = 0): void {
     if (message.type === "Put" || isClientRequest(message)) {
       this.#lastFrameBytes = bodyBytes;
-      // The input buffer's memory was charged to this client. Recount to release that charge,
-      // because the decoded request gets a charge of its own.
+      // The frame's input buffer was charged to this client's memory budget. Recount the buffers to
+      // release that charge, because the decoded request is charged separately.
       if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recountBuffers();
       this.#requestTimer?.received(message);
       this.#gate.receive(message, bodyBytes);
@@ -296,9 +298,10 @@ export class NativeConnection implements ConnectionHandlers {
 
   #acceptLongPoll(request: QueryRequest): void {
     const refusal = this.#waiters.admit(request);
-    // A long poll is a query that waits until it has an answer. If there is no room for this one to
-    // wait, run it once without waiting, and refuse it only if it has no answer. Otherwise queries
-    // that wait forever could lock out one that is ready.
+    // A long poll is a query that waits until it has an answer. If the memory budget has no room
+    // for another waiting query, run this query once without waiting, and refuse it only if it has
+    // no answer yet. Otherwise queries that wait forever could block a query that can be answered
+    // now.
     if (refusal !== null) return this.#chargeAndHandle({ ...request, waitMs: 0 }, refusal);
     this.#options.service.handle(request, this.#context, (reply) => {
       this.#waiters.end(request);
@@ -423,9 +426,9 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   /**
-   * Keeps a lease holder's connection open for the lease's TTL, even if the client goes silent. Its
-   * event loop may just be blocked. Once it resumes, it may have time to renew the lease on this
-   * connection, but not to open a new one.
+   * Keeps a lease holder's connection open for the lease's TTL, even if the client goes silent. The
+   * client's event loop may just be blocked. When the client resumes, it may have enough time left
+   * to renew the lease, but not to reconnect first.
    */
   #noteLeaseHolder(reply: { readonly ttlMs: number }): void {
     this.#memory.holdsLease = true;

@@ -2,9 +2,9 @@ import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../ports/clock.ts";
 
 /**
- * The time budget for decoding and dispatching requests. An event loop iteration gets it twice:
- * while sockets are read, and again when connections that ran out of time are resumed. It may be
- * exceeded by one request.
+ * The time budget for decoding and dispatching requests. It applies separately to two phases of an
+ * event loop iteration: reading the sockets, and resuming connections that ran out of time. The
+ * last request of a phase may overrun the budget.
  */
 export const READ_BUDGET_MS = 6;
 
@@ -32,7 +32,10 @@ export class ReadScheduler {
     this.#stoppedReaders = new FairQueue(clock, () => this.#runRound());
   }
 
-  /** Whether there is time for another frame. The first call begins a batch. */
+  /**
+   * Whether there is time for another frame. The first call starts timing a batch of frames, which
+   * lasts until `endBatch`.
+   */
   hasTime(): boolean {
     const nowMs = this.#clock.nowMs();
     this.#batchStartMs ??= nowMs;
@@ -59,8 +62,8 @@ export class ReadScheduler {
   }
 
   /**
-   * Schedules a round, unless one is running. A running round schedules the next round only when it
-   * ends. The work started by this round's requests then runs before more requests are read.
+   * Schedules a round. Does nothing during a round, because `#runRound` schedules the next round as
+   * its last step. That order lets the requests just read be processed before more are read.
    */
   #scheduleRound(): void {
     if (!this.#isInRound) this.#stoppedReaders.schedule();

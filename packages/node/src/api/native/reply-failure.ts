@@ -62,7 +62,8 @@ function countTransactionValues({ responses }: TransactionAnswer): number {
 
 function countStepValues(step: OperationAnswer): number {
   if (step.kind === "txn") return countTransactionValues(step);
-  // Subtract one, because the record replaces the nil value that `STEP_VALUES.put` counts.
+  // `MSGPACK_VALUES_PER_STEP.put` counts one nil value for an absent `prevKv`. A record takes the
+  // place of that nil, hence the `- 1`.
   if (step.kind === "put") {
     return MSGPACK_VALUES_PER_STEP.put + (step.prevKv === null ? 0 : MSGPACK_VALUES_PER_RECORD - 1);
   }

@@ -10,8 +10,8 @@ import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "../shared/r
 const WRITABLE_MAX_QUEUED_BYTES = 64 * 1024;
 
 /**
- * A large reply may fill the connection's send queue only up to this size. That leaves room for
- * small replies below `QUEUE_MAX_BYTES`, at which the connection fails.
+ * A large reply may fill the connection's send queue only up to this size. The connection fails if
+ * the queue exceeds `QUEUE_MAX_BYTES`, so the margin is left for small replies.
  */
 const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
@@ -76,8 +76,8 @@ export class ReplyQueue implements ReplySource {
   /** Sends a reply that is already built, regardless of backpressure. Returns its size in bytes. */
   send(reply: ClientReply): number {
     const { connection, memory } = this.#options;
-    // The account is closed when the client is evicted to free memory. The connection itself closes
-    // only in the next event loop iteration, and must not buffer more until then.
+    // When the node evicts a client to free memory, the client's memory account closes at once. The
+    // connection closes only in the next event loop iteration, and must not buffer more until then.
     if (memory.account.isClosed) return 0;
     const bytes = connection.sendShared(reply);
     this.#sentBytes += bytes;
@@ -89,10 +89,10 @@ export class ReplyQueue implements ReplySource {
   }
 
   /**
-   * Whether {@link send} can queue `reply` without overflowing the connection. This matters for the
-   * reply to a write. A read can be postponed until there is room, but a write produces its reply
-   * as soon as its entry is applied.
-   * @throws EncodeError as {@link send}.
+   * Whether {@link send} can queue `reply` without overflowing the connection. Replies to writes
+   * need this check. A read can be postponed until there is room, but a write produces its reply as
+   * soon as its entry is applied.
+   * @throws EncodeError if `reply` cannot be encoded.
    */
   fits(reply: ClientReply): boolean {
     if (this.#options.connection.queuedBytes + FRAME_BODY_MAX_BYTES <= BACKLOG_MAX_BYTES) {

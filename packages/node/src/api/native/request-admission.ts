@@ -6,11 +6,14 @@ import { type ClientMemory, MemoryWait } from "./client-memory.ts";
 import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
 
 /**
- * A request may be discarded for lack of memory, with its error reply delayed until memory is
- * available. At most this many discarded requests may await that reply.
+ * The most discarded requests that may be waiting for their error reply. A request can be discarded
+ * when there is no memory to read it, and its reply is then delayed until memory is available.
  */
 const DISCARDED_REQUESTS_MAX = 512;
-/** How long the memory granted for discarded requests stays reserved for the client's retry. */
+/**
+ * Once memory is available for a discarded request, it is reserved this long for the client's
+ * retry.
+ */
 const RETRY_RESERVATION_MS = 1000;
 
 const RETRY_NOW_REFUSAL: Refusal = {
@@ -60,7 +63,10 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
     );
   }
 
-  /** Backpressure from pending requests. The frames that have already arrived are still read. */
+  /**
+   * Pauses the socket while the connection has too many pending requests. Frames that have already
+   * arrived are still decoded.
+   */
   setTooManyPending(hasTooManyPending: boolean): void {
     if (hasTooManyPending === this.#hasTooManyPending) return;
     this.#hasTooManyPending = hasTooManyPending;

@@ -9,8 +9,8 @@ import type { Caller } from "../../service/request-context.ts";
 import { PermissionCheck } from "../../service/access/permission-check.ts";
 
 /**
- * A connection without valid credentials is closed after this long. That allows for a full queue of
- * password checks, which takes 4 s.
+ * A connection without valid credentials is closed after this long. The deadline leaves time for a
+ * login to wait behind a full queue of password checks, which takes 4 s.
  */
 export const LOGIN_DEADLINE_MS: number = LIMITS.loginMs.value;
 
@@ -42,11 +42,14 @@ export interface RequestGateOptions {
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** {@link RequestGate.isQueueingRequests} has changed. */
   readonly onQueueingChanged: () => void;
-  /** Null if the node has capacity for this connection once it belongs to `caller`. */
+  /**
+   * Checks whether the node has capacity for this connection if `caller` becomes its user. Returns
+   * null if so, otherwise a refusal.
+   */
   readonly checkCapacityFor: (caller: Caller) => Refusal | null;
   /**
-   * Counts the bytes of held (queued) requests against the memory budget. A negative `bytes`
-   * releases them.
+   * Counts the bytes of queued requests against the memory budget. A negative `bytes` returns that
+   * amount to the budget.
    */
   readonly chargeQueuedBytes: (bytes: number) => void;
   /** The caller, or the validity of its credentials, may have changed. */
@@ -60,18 +63,22 @@ export interface RequestGateOptions {
 /**
  * Tracks the identity of one connection's caller, and admits its requests in order. A request may
  * have to wait for a password check, or for this node to apply the latest changes to users and
- * permissions ("catch up"). The later requests are then held in a queue behind it, and the
+ * permissions ("catch up"). Later requests then queue behind the waiting request, and the
  * connection stops reading frames.
  */
 export class RequestGate {
   caller: Caller;
   readonly #options: RequestGateOptions;
-  /** The permission check for requests. All held requests share one wait for the node to catch up. */
+  /**
+   * The permission check for requests. If the node must catch up, this check waits once for the
+   * whole queue, rather than once per request.
+   */
   readonly #permissionCheck: PermissionCheck;
   /** The permission check for the next large frame, before it is decoded. */
   readonly #largeFrameCheck: PermissionCheck;
   #heldRequests: ClientRequest[] = [];
   #heldBytes = 0;
+  /** The number of {@link hold} calls not yet released. Requests are queued while it is above 0. */
   #holdCount = 0;
   #isDraining = false;
   #loginTimer: Timer | null = null;
@@ -208,8 +215,8 @@ export class RequestGate {
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
     const refusal = this.#options.checkCapacityFor(this.caller);
     if (refusal !== null) {
-      // Hold all later requests for good. After this refusal, the forwarding member tells its
-      // clients that those requests were not applied, so none of them may run.
+      // This hold is never released. After the refusal below, the forwarding member tells its
+      // clients that their later requests were not applied, so none of those requests may run.
       this.hold();
       this.#options.refuse(requestId, refusal);
       this.#options.connection.close();

@@ -13,9 +13,9 @@ export interface ReplySource {
 }
 
 /**
- * The maximum bytes of replies to send in one phase of an event loop iteration. There are two
- * phases: replies are sent immediately while the sockets are read, and queued replies are sent
- * afterwards, in a round. The last reply of a phase may exceed the budget.
+ * The budget for reply bytes. It applies twice in each event loop iteration: to the replies that
+ * are sent immediately while the sockets are read, and then to the queued replies. One pass of
+ * sending queued replies is called a round. In both cases, the last reply may exceed the budget.
  */
 export const BUDGET_BYTES: number = 512 * 1024;
 

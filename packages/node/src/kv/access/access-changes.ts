@@ -129,8 +129,8 @@ class AccessDraft implements AccessRecords {
 
   /**
    * Adds a certificate, and removes this user's expired certificates. Expiry is judged by the
-   * leader's clock. If that clock is far ahead, valid certificates are removed too. To limit that
-   * harm to one user, this is the only place that removes expired certificates.
+   * leader's clock, so a clock that is far ahead would remove valid certificates too. That is why
+   * expired certificates are removed only here, and never for all users at once.
    */
   #addCertificate(name: string, user: UserRecord, added: UserCertificate): StoreRefusal | null {
     const kept = user.certificates.filter(

@@ -6,14 +6,14 @@ import { KvSnapshotError } from "../encoding/snapshot-error.ts";
 import type { AccessRecords, UserRecord } from "./access-records.ts";
 
 /*
- * The access record of a snapshot. A list is a u16 count and its items; a name, text or key is a
- * u16 length and its bytes:
+ * A snapshot's access-control record. A list is a u16 count, then the items. A string or key is a
+ * u16 length, then the bytes. The record is a header, then lists of users, roles and revocations:
  *
- *   u64 revision | u8 isTlsRequired | u8 isAuthEnabled
+ *   header   u64 revision | u8 isTlsRequired | u8 isAuthEnabled
  *   users    name | u64 id | list of role names | u64 password version (0: none) | hash (if any)
  *            | list of certificates: serial, u64 expiresAtMs, issuer
  *   roles    name | list of permissions: u8 type (read 0, write 1, readwrite 2), key, rangeEnd
- *   revoked  user name | list of serials
+ *   revoked  user name | list of the serial numbers of the user's revoked certificates
  */
 const PERMISSION_TYPES_BY_CODE: readonly PermissionType[] = ["read", "write", "readwrite"];
 

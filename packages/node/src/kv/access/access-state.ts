@@ -95,9 +95,9 @@ export class AccessState {
   }
 
   /**
-   * Returns the state to use after a restore. A certificate is normally valid only if the store has
-   * a record of it, but the backup has no records of those issued during `period`. The returned
-   * state accepts those certificates anyway.
+   * Returns the state to use after restoring a backup. A certificate is normally valid only if the
+   * store has a record of it, and a backup has no records of certificates issued after it was
+   * taken. So the returned state accepts certificates issued during `period` even without a record.
    */
   restored(period: IssuePeriod): AccessState {
     return new AccessState(withIssuePeriod(this.#records, period));

@@ -1,8 +1,8 @@
 /** Permission checks are not cached for a lease with at most this many keys. */
 const UNCACHED_KEYS_MAX = 16;
 /**
- * How many permission tests (predicates on a key) are cached per lease. The oldest is evicted
- * first.
+ * The maximum number of permission tests whose results are cached for one lease. A test is a
+ * predicate that says whether access to a key is allowed. The oldest test is evicted first.
  */
 const TESTS_MAX = 4;
 
@@ -19,7 +19,10 @@ export class LeasePermissionCache {
    */
   readonly #uncheckedSlotsByTest = new Map<object, number[]>();
 
-  /** @param keys The live set of the lease's key slots. */
+  /**
+   * @param keys The slots of the lease's keys. The set is not copied, so the cache sees later
+   * changes to it.
+   */
   constructor(keys: ReadonlySet<number>) {
     this.#keys = keys;
   }

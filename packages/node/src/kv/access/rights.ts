@@ -2,8 +2,9 @@ import type { BuiltInRole, KeyPermission } from "@quorate/wire";
 import { ALL_KEYS, RangeSet } from "./range-set.ts";
 
 /**
- * Who opened a session or granted a lease: nobody, the admin, or a user. A user's number is never
- * used again, so a later user of the same name inherits nothing.
+ * Identifies who opened a session or granted a lease: nobody, a user, or the admin (whoever holds
+ * the cluster key). A user's id is never reused, so a later user of the same name inherits no
+ * sessions or leases.
  */
 export type OwnerId = number;
 export const NO_OWNER: OwnerId = 0;
@@ -32,7 +33,10 @@ export function keyRightsOf(
   };
 }
 
-/** What one user, or the admin, may do, according to one version of the users and roles. */
+/**
+ * What one user, or the admin, may do. An instance does not reflect later changes to users and
+ * roles.
+ */
 export class Rights {
   readonly owner: OwnerId;
   /** The user's name, or null for the admin. */

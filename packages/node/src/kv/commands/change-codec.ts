@@ -116,14 +116,14 @@ function bytesBeforeKeyLength(flags: number): number {
   return HEADER_BYTES + conditionBytes + ((flags & FLAG_SESSION) === 0 ? 0 : SESSION_BYTES);
 }
 
-/** Decodes a put or delete of version 1. */
+/** Decodes a put or delete in version 1 of the command encoding. */
 export function decodeVersion1(kindNumber: number, data: Uint8Array): DecodedCommand {
   const kind = KINDS[kindNumber - 1];
   if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
   return decodeKeyAndValue(kind, { data, from: 0, end: data.length }, 2, VERSION_1_DEFAULTS);
 }
 
-/** Decodes a put or delete of version 2 from the bytes in [`from`, `end`). */
+/** Decodes the bytes in [`from`, `end`) as a put or delete in version 2 of the command encoding. */
 export function decodeChange(
   kind: KeyChange["kind"],
   data: Uint8Array,

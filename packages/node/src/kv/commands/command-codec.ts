@@ -34,19 +34,19 @@ import { decodeVersion3, encodeVersion3, STORE_COMMAND_KINDS } from "./store-com
 import { decodeTimed, TIMED_VERSION, withTime } from "./time-codec.ts";
 
 /*
- * Layouts; integers are big-endian, u64 holds at most 2^53 - 1:
+ * Command layouts. Integers are big-endian and below 2^53. "Store level" = data format version.
  *
- *   version 1  u8 1 | u8 kind (put, delete) | u16 key length | key | value (put only)
- *   version 2  u8 2 | u8 kind | u8 flags | u64 cluster time in ms
- *              | u64 ifRevision (flag 1) | u64 sessionId, serial, ackedBelow (flag 2)
+ *   version 1  u8 version | u8 kind (put, delete) | u16 key length | key | value (put only)
+ *   version 2  u8 version | u8 kind | u8 flags | u64 cluster time in ms
+ *              | if flags & 1: u64 ifRevision | if flags & 2: u64 sessionId, serial, ackedBelow
  *              | put, delete: u16 key length | key | value (put only)
- *              | openSession: u64 ttl in ms, from level 3 on u64 sessionId
+ *              | openSession: u64 ttl in ms | u64 sessionId (only at store level 3 or higher)
  *              | keepSession, closeSession: u64 sessionId
- *   version 3  u8 3 | u8 kind | u8 flags | u64 cluster time in ms | as version 2 (flag 2)
- *              | see store-command-codec.ts
- *   version 4  u8 4 | u8 1 | u8 0 | u64 cluster time in ms
- *              | for each change: u32 length | a put or delete of version 2, or (from level 4 on)
- *                a txn of version 3
+ *   version 3  the same header as version 2 | if flags & 2: u64 sessionId, serial, ackedBelow
+ *              | the command's own fields: see store-command-codec.ts
+ *   version 4  u8 version | u8 kind (always 1) | u8 flags (always 0) | u64 cluster time in ms
+ *              | for each change: u32 length | a put or delete in the version 2 layout, or
+ *                a txn in the version 3 layout (only at store level 4 or higher)
  *   version 5  a command with its senders: see principal-codec.ts
  *   version 6  a command with its wall-clock time: see time-codec.ts
  *
@@ -171,8 +171,8 @@ export function mayWriteManyKeys(data: Uint8Array): boolean {
 }
 
 /**
- * How many transactions of a command are encoded as guarded writes, the compact form of a
- * compare-and-swap on one key. Reads only their headers.
+ * Counts the transactions in a command that are encoded as guarded writes. A guarded write is the
+ * compact encoding of a compare-and-swap on one key. Only the transactions' headers are read.
  */
 export function countGuardedWrites(data: Uint8Array): number {
   const countAt = (at: number): number =>

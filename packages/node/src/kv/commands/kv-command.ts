@@ -64,7 +64,7 @@ export function changeListOf(changes: readonly ListedChange[]): ChangeList | Mix
 /** A command that manages a client's session (Diss. §6.3). */
 export type SessionCommand =
   /**
-   * Opens a session. From store level 3 on, the leader picks a random `sessionId`, so that a
+   * Opens a session. At store level 3 and above, the leader picks a random `sessionId`, so that a
    * cluster restored from a backup does not reuse ids. Without `sessionId`, the id is the index of
    * the entry.
    */
@@ -100,8 +100,8 @@ export interface AccessCommand {
 }
 
 /**
- * Renews leases for their full TTL. The permission for each lease is checked for the command's
- * sender, the `principal` in its {@link CommandEnvelope}.
+ * Renews leases for their full TTL. The sender (`principal` in the {@link CommandEnvelope}) needs
+ * permission for each lease.
  */
 interface LeaseKeepAlive {
   readonly kind: "leaseKeepAlive";
@@ -156,8 +156,9 @@ export type KvCommand = ClientCommand | ChangeList | MixedChangeList | Housekeep
 /** A command's metadata. */
 export interface CommandEnvelope {
   /**
-   * The leader's cluster time when it proposed the command, in whole ms (Diss. §6.3), or 0 for no
-   * timestamp. Sessions expire by the highest timestamp applied.
+   * The reading of the cluster-wide clock when the leader proposed the command, in whole ms (Diss.
+   * §6.3), or 0 for no timestamp. Session expiry treats the highest timestamp applied so far as the
+   * current time.
    */
   readonly clusterTimeMs: number;
   /**
@@ -165,7 +166,7 @@ export interface CommandEnvelope {
    * in the log.
    */
   readonly session: SessionOperation | null;
-  /** From level 5 on: who sent the command. In a list, each change has its own. */
+  /** Who sent the command. Requires store level 5. In a list, each change has its own principal. */
   readonly principal?: Principal | null;
   /**
    * From store level 8 on: the leader's wall clock when it proposed the entry, in whole ms since
@@ -213,8 +214,9 @@ export function isValidSessionTtl(ttlMs: number): boolean {
 }
 
 /**
- * Whether the session fields are valid. Serial numbers start at 1. `ackedBelow` cannot exceed
- * `serial`, because the client cannot yet have received the reply to this very change.
+ * Whether the session fields are valid. `serial` numbers the session's changes, starting at 1. The
+ * client has received the replies to all serials below `ackedBelow`. So `ackedBelow` cannot exceed
+ * `serial`, because this change has had no reply yet.
  */
 export function isValidSessionOperation({
   sessionId,

@@ -23,8 +23,9 @@ export interface StoreRefusal {
 }
 
 /**
- * The result of a change, as its session stores it for retries. `revision` is the store's revision
- * after the change.
+ * The result of a change, in the form that the client's session saves. If the client retries the
+ * change, the retry is a duplicate and is answered from this result. `revision` is the store's
+ * revision after the change.
  */
 export type ChangeResult = {
   /** The entry that applied the change. For a duplicate, this is the original entry. */
@@ -52,12 +53,15 @@ export type ChangeResult = {
   | { readonly kind: "leaseGranted"; readonly revision: number; readonly ttlMs: number }
   | { readonly kind: "leaseRevoked"; readonly revision: number }
   /**
-   * The application applied the command. A duplicate gets this result if the application's reply is
-   * no longer cached.
+   * The user's custom state machine (the application) applied the command. The application's reply
+   * is cached separately. A duplicate gets this bare result only if that reply has left the cache.
    */
   | { readonly kind: "commandApplied"; readonly revision: number }
   | {
-      /** The store rejected the change. Nothing changed. */
+      /**
+       * The store rejected the change. Nothing changed. The session saves only this short form; the
+       * client gets a result of the kind `refusal`, which can have more details.
+       */
       readonly kind: "refused";
       readonly revision: number;
       readonly code: RequestErrorCode;
@@ -104,13 +108,13 @@ export type HousekeepingResult =
       readonly kind: "maintained";
       readonly revision: number;
       /**
-       * Set if this node's state hash differs from the one that the leader sent for the same log
-       * index. Holds this node's hash.
+       * This node's state hash, if it differs from the leader's hash for the same log index.
+       * Otherwise null.
        */
       readonly difference: StateCheck | null;
       /**
-       * Set if the two hashes were compared and are equal. If neither this nor `difference` is set,
-       * no comparison was made.
+       * Set if this node's state hash equals the leader's. If neither this nor `difference` is set,
+       * the hashes were not compared.
        */
       readonly isConfirmed?: true;
     }
@@ -122,7 +126,10 @@ export type SessionResult =
       readonly kind: "sessionOpened" | "sessionKept";
       readonly revision: number;
       readonly sessionId: number;
-      /** The session expires after being idle this long, in cluster time. */
+      /**
+       * The session expires after being idle this long. The time is measured by the leader's
+       * timestamps in the log.
+       */
       readonly ttlMs: number;
     }
   | {
@@ -134,8 +141,8 @@ export type SessionResult =
     }
   | {
       /**
-       * The session has ended or never existed, and this command did nothing. Whether an earlier
-       * copy of it took effect is no longer known.
+       * The session has ended or never existed, and this command did nothing. If the command is a
+       * retry, it is no longer known whether an earlier attempt took effect.
        */
       readonly kind: "sessionExpired";
       readonly revision: number;
@@ -143,8 +150,8 @@ export type SessionResult =
     }
   | {
       /**
-       * The client has already acknowledged the reply to the command with this sequence number, so
-       * the session no longer stores that reply. The command is not applied again.
+       * The command is a duplicate, and is not applied again. Its result is no longer available,
+       * because the client has acknowledged all replies with serial numbers below `ackedBelow`.
        */
       readonly kind: "serialDropped";
       readonly revision: number;

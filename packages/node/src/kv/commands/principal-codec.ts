@@ -11,10 +11,10 @@ import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
  * each change. The fields, in order:
  * - u8: the version, 5
  * - u8: always 1
- * - u32: the size of the table in bytes
- * - the table of distinct principals, in MessagePack
- * - u32: the number of positions that follow, which is 1 unless the command is a batch
- * - u16 for each: the principal's position in the table, counting from 1, or 0 for none
+ * - u32: the size of the following table in bytes
+ * - the table: a MessagePack list of the distinct principals
+ * - u32: the number of changes, which is 1 unless the command is a batch
+ * - u16 per change: its principal's position in the table, counting from 1, or 0 for none
  * - the wrapped command
  */
 export const PRINCIPALS_VERSION = 5;
@@ -27,8 +27,8 @@ const HEADER_BYTES = 6;
 const SERIALIZED_PRINCIPAL_CACHE = new WeakMap<Principal, string>();
 
 /**
- * Prefixes an encoded command with the principals of `senders`. If no sender has a principal,
- * returns the command unchanged.
+ * Prefixes an encoded command with its principals. `senders` has one item per change in the
+ * command. If none has a principal, returns the command unchanged.
  */
 export function withPrincipals(
   command: Uint8Array,

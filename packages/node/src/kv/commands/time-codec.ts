@@ -5,18 +5,19 @@ import { readUint32 } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 
 /*
- * Version 6 adds the leader's wall-clock time to a command of version 2 to 5:
+ * Command format 6 puts the leader's wall-clock time in front of a command in format 2 to 5:
  *
- *   u8 6 | u8 1 | u48 ms since 1970 | the command
+ *   u8 format version (6) | u8 (always 1) | u48 time in ms since 1970 | the inner command
  */
 export const TIMED_VERSION = 6;
 export const TIME_BYTES = 8;
 
 /**
- * Encodes a command with its time as a prefix. To avoid a copy, each buffer from `allocate` has
- * room for the prefix in front of it, and `encode` must return the last buffer that it allocated.
- * The prefix is omitted if it would make the entry too large: earlier releases accept such a
- * command, so this release must too.
+ * Encodes a command with its time as a prefix. To avoid a copy, `allocate` reserves room for the
+ * prefix in front of each buffer that it returns. `encode` must return the last buffer that it
+ * allocated.
+ * If the command fits in an entry only without the prefix, the prefix is omitted. Earlier releases
+ * accept a command of that size, so this release must too.
  */
 export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Array): Uint8Array {
   let data!: Uint8Array;
@@ -36,7 +37,10 @@ export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Ar
   return data;
 }
 
-/** The leader's wall-clock time in an entry's command, in ms since 1970, or null. It decodes nothing else. */
+/**
+ * Reads the leader's wall-clock time, in ms since 1970, without decoding the rest of the command.
+ * Null if the command has no valid time prefix.
+ */
 export function wallClockOf(data: Uint8Array): number | null {
   if (data[0] !== TIMED_VERSION || data[1] !== 1 || data.length <= TIME_BYTES) return null;
   const timeMs = (readUint32(data, 0) & 0xffff) * 2 ** 32 + readUint32(data, 4);

@@ -62,8 +62,8 @@ export class BlockBuilder {
   }
 
   /**
-   * The whole block, including the `prefixBytes` reserved by {@link begin}. Valid until the next
-   * block begins.
+   * Fills in the header's length and checksum, and returns the whole block, including the
+   * `prefixBytes` reserved by {@link begin}. The result is valid until the next block begins.
    */
   takeBlock(): Uint8Array {
     this.view.setUint32(this.#blockAt, this.bodyBytes);

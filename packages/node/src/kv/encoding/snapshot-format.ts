@@ -6,22 +6,22 @@
  *   record    u8 tag | fields
  *
  * Integers are big-endian; u64 holds at most 2^53 - 1. The first record is the header, the last
- * one the trailer; between them records and sessions come in any order, each once. The trailer's
+ * is the trailer. Between them, keys and sessions come in any order, each once. The trailer's
  * state hash is recomputed on restore. In format 3 it is computed from the stored CRCs of the
  * values; the block CRCs protect the values themselves.
  *
- * Each store level has its format (`formatNumberOfLevel`):
+ * The format version is the store's feature level plus one (`formatNumberOfLevel`):
  *
  *    2  holds only the newest value of each key
  *    3  adds leases, and all versions that are not compacted
  *    4  adds epochs
- *    5  has the same records: the number alone records the store's level
+ *    5  same layout as 4; only marks a higher feature level
  *    6  adds users and roles, and the owners of sessions and leases
- *    7  adds values of up to 1.5 MiB, and TAG_ETCD_API; revision 1 may have no change
+ *    7  adds values of up to 1.5 MiB, and TAG_ETCD_API; an empty store may be at revision 1
  *    8  adds TAG_COMPACTED_DELETES
- *    9  adds a stamp to the row of each version, and TAG_AUTHORS
+ *    9  adds the time and author of each key version, and TAG_AUTHORS
  *   10  adds responses to an application's commands, and TAG_REPLY
- *   11  has the same records
+ *   11  same layout as 10; only marks a higher feature level
  */
 export const MAGIC = 0x514b5653;
 export const PREAMBLE_BYTES = 8;
@@ -32,8 +32,8 @@ export const BLOCK_BODY_MAX_BYTES: number = 4 * 1024 * 1024;
 export const BLOCK_TARGET_MAX_BYTES: number = 1024 * 1024;
 
 /**
- * Header: u64 revision, u64 cluster time in ms, u64 index of the last applied command. From format
- * 3 on, also u64 compactRevision plus one, and u64 number of keys.
+ * Header: u64 revision, u64 cluster time in ms, u64 index of the last applied command. Formats 3
+ * and later append u64 `compactRevision + 1` and u64 number of keys.
  */
 export const TAG_HEADER = 1;
 /**
@@ -96,17 +96,21 @@ export const TAG_ACCESS = 10;
 /** A marker without fields, from format 7 on. Present if a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
 /**
- * Summary of the deletes that compaction has removed from the history. Present from format 8 on, if
- * the last compaction was automatic. See `CompactedDeletes`.
- * Fields: u64 revision of the last non-automatic compaction plus one, u32 number of key spans.
- * Each span: u64 revision, u32 position plus one (0: none), u8 length of its first key, u8 length
- * of its last key, and both keys.
+ * Summary of the deletes that compaction has removed from the history. Present in formats 8 and
+ * later, if the last compaction was automatic. See `CompactedDeletes`.
+ * Fields: u64 (revision of the last non-automatic compaction + 1), u32 number of spans. A span is a
+ * key range in which keys were deleted. Each has:
+ * - u64 revision
+ * - u32 (the delete's position within that revision + 1), or 0 unless the span stands for exactly
+ * one delete in that revision
+ * - u8 length of the first key, u8 length of the last key, and both keys
  */
 export const TAG_COMPACTED_DELETES = 12;
 /**
- * Authors of changes, one record from format 9 on. It starts with the first timestamped command's
- * u64 revision and time in ms (0: none), and the u32 number of authors. Then for each author, in
- * ascending order: u32 number, u8 length, name (see `Authors`).
+ * The users who made changes (see `Authors`). Formats 9 and later have one such record:
+ * - u64 revision and u64 time in ms of the first timestamped command, or zeros if there is none
+ * - u32 number of authors
+ * - for each author, by ascending id: u32 id, u8 name length, name
  */
 export const TAG_AUTHORS = 13;
 /**

@@ -64,11 +64,11 @@ export function forceGarbageCollection(): void {
 
 /**
  * Prompts V8 to run an incremental collection, because a forced one stops a busy node for 30 to 70
- * ms. V8 starts concurrent marking once the heap has grown by a percentage of its limit. This sets
- * that trigger to 1 % until a collection has finished.
- * A collection that is already in progress does not count, because it may have marked the dropped
- * memory as live. The trigger stays set for the next collection. Otherwise that collection would
- * start only after the same amount of memory had been allocated again.
+ * ms. V8 starts concurrent marking once the heap has grown by a percentage of its limit. This
+ * function lowers that trigger to 1 % until a collection has finished.
+ * A collection that is already in progress may have marked the unreferenced memory as live, so it
+ * does not count. The trigger then stays low for one more collection. With the normal trigger, that
+ * collection would be delayed until much more memory had been allocated.
  */
 function collectIncrementally(done: () => void): void {
   const end = (): void => {

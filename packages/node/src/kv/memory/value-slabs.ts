@@ -25,13 +25,12 @@ const SPARE_SLABS_MAX = 4;
  * slabs at a time.
  */
 const SPARE_MEMORY_FRACTION = 1 / 8;
-/**
- * One compaction step examines at most this many values, and copies about this many bytes at most.
- */
+/** One compaction step examines at most this many key-value pairs. */
 const COMPACTION_STEP_MAX_VALUES = 16;
+/** A compaction step ends once it has copied this many bytes. */
 const COMPACTION_STEP_MAX_BYTES = 32 * 1024;
 
-/** Consecutive pairs in a larger buffer, in the layout of a slab. */
+/** `count` consecutive pairs that lie in `bytes` from offset `at` to `end`, laid out as in a slab. */
 export interface PairRun {
   readonly bytes: Uint8Array;
   /** A view of the same buffer, from its start. */
@@ -62,19 +61,21 @@ interface Slab {
   liveBytes: number;
   isQueuedForCompaction: boolean;
   /**
-   * Set if the slab's only pair was not copied, but is a view into its log entry's buffer. `bytes`
-   * then holds only the header and the key.
+   * Set if the slab's only pair is borrowed: it stays in its log entry's buffer instead of being
+   * copied. This is a view of that key and value. The slab's own `bytes` then hold only the header
+   * and the key.
    */
   borrowedPair: Uint8Array | null;
 }
 
 /**
- * Stores keys and values outside the JavaScript heap, so the garbage collector sees one object per
- * MiB. In the daemon the slabs are SharedArrayBuffers, although only one thread uses them. V8
- * counts ordinary ArrayBuffers as heap growth, so a growing store would trigger a collection every
- * 10 MiB.
+ * Stores keys and values in slabs outside the JavaScript heap, so the garbage collector sees one
+ * object per MiB. In the daemon the slabs are SharedArrayBuffers, although only one thread uses
+ * them. The reason is that V8 counts ordinary ArrayBuffers as heap growth, so a growing store would
+ * trigger a collection every 10 MiB.
  * Pairs are appended, never overwritten, and addressed by a number (their location). Once half of a
- * slab is dead, it is compacted in small steps: its live pairs move to the end of the newest slab.
+ * slab's bytes belong to freed (dead) pairs, the slab is compacted in small steps: its live pairs
+ * move to the end of the newest slab.
  */
 export class ValueSlabs {
   readonly #owner: SlabOwner;
@@ -111,8 +112,8 @@ export class ValueSlabs {
   }
 
   /**
-   * Resets {@link borrowedBytes}. Call when all entries so far are about to leave the log, which
-   * makes the store the only owner of their memory.
+   * Resets {@link borrowedBytes}. Call this just before the log discards all its current entries.
+   * The borrowed buffers then belong to the store alone.
    */
   resetBorrowedBytes(): void {
     this.#borrowingSlabs = new Set();
@@ -178,8 +179,8 @@ export class ValueSlabs {
   stableValueAt(location: number): Uint8Array {
     const value = this.valueViewAt(location);
     if (!this.#slabAt(location).holdsManyPairs) return value;
-    // Uses Node's pool: for a small value, a separate allocation would cost more than the rest of
-    // the read.
+    // Allocate from Node's Buffer pool. For a small value, a separate allocation would cost more
+    // than the rest of the read.
     const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
     const copy = new Uint8Array(buffer, byteOffset, value.length);
     copyShared(value, copy, 0);
@@ -237,7 +238,8 @@ export class ValueSlabs {
 
   /**
    * Compares the key at `location` with `key` bytewise, and returns a negative number, 0 or a
-   * positive number. `from` and `keyBytes` select `key` within a larger buffer.
+   * positive number. To compare with only part of `key`, pass that part's offset as `from` and its
+   * length as `keyBytes`.
    */
   compareKey(location: number, key: Uint8Array, from = 0, keyBytes: number = key.length): number {
     const { bytes, view } = this.#slabAt(location);

@@ -94,10 +94,10 @@ export class ChangeLister {
   }
 
   /**
-   * Adds the versions whose keys are in the range, and returns a cursor if it stops early.
-   * `cursorSubOffset` is added to the cursor's `sub`, its position within the revision. Pass 1 when
-   * listing newest first: that direction resumes before the cursor, and would otherwise skip the
-   * version at which it stopped.
+   * Adds the versions whose keys are in the range. If it stops early, it returns a cursor at the
+   * first unprocessed version, with `cursorSubOffset` added to the cursor's `sub`.
+   * Pass 1 when listing newest first. Such a listing resumes strictly before the cursor, so with 0
+   * it would skip that version.
    */
   #addMatching(versions: Iterable<number>, cursorSubOffset: 0 | 1): HistoryCursor | null {
     const store = this.#store;

@@ -9,9 +9,10 @@ interface Chunk {
 }
 
 /**
- * The store's changes in order, until they are compacted and freed. Each change is a pair: its
- * revision, and the numeric id of the key version that it created. A change is addressed by its
- * position, a sequence number that never changes and is never reused.
+ * The store's changes in order, until they are compacted and freed. Each change is stored as two
+ * numbers: `revision` and `version`. Here `version` is the id of the record that the change
+ * created, not etcd's per-key counter. A change is addressed by its position, a sequence number
+ * that is fixed and never reused.
  */
 export class ChangeLog {
   readonly #chunks: Chunk[] = [];
@@ -19,7 +20,7 @@ export class ChangeLog {
   #firstChunkPosition = 0;
   #start = 0;
   #end = 0;
-  /** Readers do not see the changes from this position on. */
+  /** Readers see only the changes before this position. Infinity if none are hidden. */
   firstHiddenPosition: number = Infinity;
 
   /** Position of the oldest change. */
@@ -27,7 +28,7 @@ export class ChangeLog {
     return this.#start;
   }
 
-  /** Position of the next change. */
+  /** The position just past the newest visible change. */
   get end(): number {
     return Math.min(this.#end, this.firstHiddenPosition);
   }

@@ -31,7 +31,7 @@ export class ChangeNumberCheck {
     this.#compactRevision = compactRevision;
   }
 
-  /** Whether the revisions after the compaction point have all their changes. */
+  /** Whether the revisions after `compactRevision` have all their changes. */
   get isComplete(): boolean {
     // Expect at least one change per revision, except for the first revision, whose changes may
     // have been freed.
@@ -42,9 +42,9 @@ export class ChangeNumberCheck {
   }
 
   /**
-   * Whether changes are missing from the revision at the compaction point. That can happen in a
-   * snapshot written by release 0.2.0: if this revision changed a key more than once, only the last
-   * change was saved. No read could see the missing changes, so such a snapshot is accepted.
+   * Whether `compactRevision` lacks some of its changes. That can happen in a snapshot written by
+   * release 0.2.0: if that revision changed a key more than once, only the last change was saved.
+   * No read could see the missing changes, so such a snapshot is accepted.
    */
   get hasGapsAtCompaction(): boolean {
     return !this.#hashAtCompaction.isEmpty;

@@ -34,16 +34,16 @@ export function pushInOrder(
 }
 
 /**
- * The start position of each revision's changes, followed by their total. Null if the changes do
- * not fit the range of revisions.
+ * For each revision, the position of its first change in the sorted order. One extra element at the
+ * end holds the total number of changes. Null if the changes do not fit the range of revisions.
  */
 function startPositions(
   versions: VersionTable,
   slots: Uint32Array,
   [first, last]: readonly [first: number, last: number],
 ): Uint32Array | null {
-  // Every revision has at least one change, so there cannot be more revisions than changes. The
-  // first revision is not counted, because compaction may have freed its changes.
+  // Every revision after `first` has at least one change, so there cannot be more such revisions
+  // than changes. Revision `first` may have none, because compaction may have freed them.
   if (last - first > slots.length) return null;
   const positions = new Uint32Array(last - first + 2);
   for (const slot of slots) {

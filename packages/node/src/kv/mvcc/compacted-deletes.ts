@@ -20,18 +20,19 @@ export interface DeletedSpan {
   /** An upper bound on the revision of any compacted delete of these keys. */
   readonly revision: number;
   /**
-   * If the span represents exactly one delete in `revision`, that delete's position within the
-   * revision. Otherwise null.
+   * The delete's sub-revision, as in etcd: its position among the changes of `revision`. Null
+   * unless the span represents exactly one delete in `revision`.
    */
   readonly sub: number | null;
 }
 
 /**
  * Summarizes the deletes that automatic compaction has discarded, so that a watch can check that
- * its key range did not change in the compacted revisions. Puts need no summary, because a key
- * keeps its `modRevision`, whereas a deleted key leaves no trace. The summary may report a delete
- * that never happened, but misses none. It affects no write, so it may differ between members and
- * is not part of the state hash.
+ * its key range did not change in the compacted revisions. Puts need no summary: a live key shows
+ * its last put in `modRevision`, whereas a deleted key leaves no trace.
+ * The summary may report a delete that never happened, but never misses a real delete. No write's
+ * outcome depends on the summary, so it may differ between members and is not part of the state
+ * hash.
  */
 export class CompactedDeletes {
   #sinceRevision: number;
@@ -83,7 +84,7 @@ export class CompactedDeletes {
     if (spans.length > SPANS_MAX) this.#spans = mergeSpans(spans);
   }
 
-  /** The spans that may contain a key from `key` up to `end` (null: all). */
+  /** The spans that may contain a key from `key` up to `end`. A null `end` means no upper bound. */
   spansOverlapping(key: Uint8Array, end: Uint8Array | null): readonly DeletedSpan[] {
     const start = keyText(key.subarray(0, SPAN_KEY_MAX_BYTES));
     const endText = end === null ? null : keyText(end);
@@ -101,16 +102,16 @@ export class CompactedDeletes {
 interface Gap {
   /** The index of the span after the gap. */
   readonly nextSpanIndex: number;
-  /** The length of the prefix that the keys on its two sides share. */
+  /** The length of the common prefix of the key before the gap and the key after it. */
   readonly sharedPrefixLength: number;
 }
 
 /**
- * Chooses `keepCount` of these consecutive gaps to keep, and removes them from `gapsToMerge`. It
- * views the keys as a prefix tree of bytes, so it needs no particular separator. It first keeps the
- * gaps between subtrees, such as between `a/…` and `b/…`. The rest of `keepCount` is divided
- * equally among the subtrees, and a small subtree keeps all of its gaps. Many deletes under `a/`
- * thus do not make the summary less precise for `b/`.
+ * Chooses `keepCount` of these consecutive gaps to keep, and removes them from `gapsToMerge`. The
+ * aim is that many deletes under `a/` do not make the summary less precise for `b/`.
+ * The keys are viewed as a prefix tree of bytes, so they need not contain a separator such as `/`.
+ * Gaps between subtrees, such as between `a/…` and `b/…`, are kept first. The rest of `keepCount`
+ * is divided equally among the subtrees. A subtree with fewer gaps than its share keeps them all.
  */
 function chooseGapsToKeep(gaps: readonly Gap[], keepCount: number, gapsToMerge: Set<number>): void {
   if (keepCount === 0) return;

@@ -20,15 +20,17 @@ const EVENT_BYTES_MAX: number = 2 * 1024 * 1024;
 export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 
 /**
- * An incremental scan that finds the newest compacted change in a key range. If the range has been
- * idle since a watch's start revision, the watch has missed nothing. It can then be served although
- * that revision is compacted (decision 44).
- * An etcd client whose watch never received an event resumes at the last write before the watch
- * began. That write may be in the range, so the events of the start revision itself are
- * reconstructed.
- * The scan reads the keys as of the compaction revision when it began. Each step also skips over
- * later changes that lie outside the range, so that compacting those does not invalidate the
- * result.
+ * An incremental scan that finds the newest compacted change in a key range. If the range has not
+ * changed since a watch's start revision, the watch has missed nothing. The watch can then be
+ * served although that revision is compacted (decision 44).
+ * Puts are found from the revisions of the range's keys. Deleted keys are gone, so the store keeps
+ * an approximate summary of them, `compactedDeletes`.
+ * The events of the start revision itself are reconstructed. An etcd client that has received no
+ * event resumes from the revision at which it created the watch, and that revision may contain a
+ * write to the range.
+ * Keys are read at a fixed revision: the store's compaction revision when the scan began. Each step
+ * also checks off newer changes that lie outside the range, so that compacting them does not force
+ * the scan to restart.
  */
 export class IdleRangeScan {
   readonly #versions: VersionStore;
@@ -47,9 +49,9 @@ export class IdleRangeScan {
   /** The versions that were put in {@link #newestChangeRevision}. */
   #newestPuts: number[] = [];
   /**
-   * The last revision in which a delete of the watched key must be looked for. A watch that starts
-   * later skips the store's summary of compacted deletes, which can report deletes that never
-   * happened. Infinity unless the range is a single key that exists.
+   * Only watches that start at or before this revision are checked against `compactedDeletes`. That
+   * summary can report deletes that never happened, so it is skipped where possible. This is
+   * Infinity unless the range is a single key that exists.
    */
   #lastRevisionToCheckForDeletes = Infinity;
 
@@ -134,9 +136,11 @@ export class IdleRangeScan {
       if (!request.noDelete) changes.push({ sub, event: deleteEvent(firstKey, revision) });
     }
     const events = changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
-    // Compaction has discarded the previous values. A watch that wants `prevKv` is still served if
-    // every event is a put of one of two kinds. A put that created its key has no previous value. A
-    // put at the requested start revision may be the client's own write from before the watch.
+    // Compaction has discarded the previous values. A watch that wants `prevKv` is served without
+    // them only if each event is one of these:
+    // - A put that created its key, and so has no previous value.
+    // - A put at the requested start revision. Otherwise a client that writes a key and then
+    // watches it could never resume.
     const canOmitPrevKv = ({ type, kv }: WatchEvent): boolean =>
       type === "put" && (kv.version === 1 || startRevision === request.startRevision);
     return !request.prevKv || events.every(canOmitPrevKv) ? events : null;

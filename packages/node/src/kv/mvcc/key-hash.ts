@@ -44,8 +44,9 @@ export function keyHash(
 }
 
 /**
- * Hashes a key with a fixed seed, so that every node gets the same result. Used for the state hash,
- * which nodes compare with each other. The key index uses a different seed on each node.
+ * Hashes a key with a fixed seed, so that every node gets the same result. This is needed for the
+ * state hash, which nodes compare with each other. The hash table of keys instead calls
+ * {@link keyHash} with a seed that differs on each node.
  */
 export function digestOf(key: Uint8Array): number {
   return keyHash(DIGEST_SEED, key);

@@ -15,9 +15,12 @@ const BATCH_MAX = 64;
 const LOAD_FACTOR_MAX = 0.7;
 
 interface Shard {
-  /** Two words per bucket: the slot number plus one (0 if empty), and the hash. */
+  /**
+   * Two 32-bit words per bucket. The first is the key's record number (its slot) plus one, or 0 if
+   * the bucket is empty. The second is the key's hash.
+   */
   table: Int32Array;
-  /** The number of buckets, a power of two, minus one. */
+  /** The bucket count minus one. This works as a bit mask because the count is a power of two. */
   mask: number;
   count: number;
 }
@@ -34,7 +37,10 @@ export class KeyIndex {
     newShard(SHARD_BUCKETS_MIN),
   );
 
-  /** Each shard's batch of slots and hashes, or null if there are no batches. */
+  /**
+   * The (slot, hash) pairs from `addBatched` that await insertion, with room for `BATCH_MAX` pairs
+   * per shard. Null outside bulk loading.
+   */
   #batches: Int32Array | null = null;
   readonly #batchCounts = new Uint8Array(SHARD_COUNT);
 

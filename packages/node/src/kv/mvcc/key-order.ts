@@ -1,7 +1,10 @@
 import { assert } from "../../raft/index.ts";
 import { compareBytes } from "../primitives/compare-bytes.ts";
 
-/** A leaf is split when it reaches this size. */
+/**
+ * The sorted keys are stored in chunks, called leaves. A leaf is split when it reaches this many
+ * keys.
+ */
 export const LEAF_MAX_KEYS = 512;
 
 /**
@@ -32,8 +35,8 @@ export interface LiveKeyTally {
 }
 
 /**
- * Lets a reader cache a tally on a leaf. The tally is reset to null when a change to the leaf
- * invalidates it.
+ * The part of a leaf in which a reader can cache its count of live keys. `tally` is reset to null
+ * when a change to the leaf makes the count invalid.
  */
 export interface TallyHolder {
   tally: LiveKeyTally | null;
@@ -60,15 +63,15 @@ export interface SlotKeys {
 export type KeyVisitor = (slot: number) => boolean;
 
 /**
- * Called with consecutive slots until it returns false. `leaf` is null unless the slots are a whole
- * leaf.
+ * Called with one run at a time, until it returns false. A run is a sequence of adjacent slots from
+ * one leaf. `leaf` is null unless the run covers the whole leaf.
  */
 export type RunVisitor = (slots: Uint32Array, leaf: TallyHolder | null) => boolean;
 
 /**
- * Key slots (ids) sorted by key, outside the JavaScript heap: an array of leaves with a few hundred
- * slots each. No deeper tree is needed, because the array of leaves stays manageable even with 100
- * million keys.
+ * A sorted index of the store's keys, kept outside the JavaScript heap. It holds each key's numeric
+ * id, called its slot. The index is a flat array of leaves, with a few hundred slots each. No
+ * deeper tree is needed, because that array stays manageable even with 100 million keys.
  */
 export class KeyOrder {
   readonly #keys: SlotKeys;

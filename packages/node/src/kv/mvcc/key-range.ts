@@ -25,8 +25,8 @@ export function endOf({ rangeEnd }: KeyRange): Uint8Array | null {
 }
 
 /**
- * Copies a range so that it can be retained. The end is truncated to one byte more than the longest
- * key, which does not change the result of any comparison.
+ * Copies a range so that it can be retained. A very long `rangeEnd` is cut to `KEY_MAX_BYTES + 1`
+ * bytes. No key is that long, so the range still holds the same keys.
  */
 export function copyRange({ key, rangeEnd }: KeyRange): KeyRange {
   return {
@@ -42,7 +42,10 @@ export function keyAfter(key: Uint8Array): Uint8Array {
   return next;
 }
 
-/** Visits the version that each key in a range had at `moment`, in key order. */
+/**
+ * Visits the version that each key in a range had at `moment`, in key order. `moment` is the point
+ * just after the first `moment.sub` changes of a revision.
+ */
 export function visitRange(
   store: VersionStore,
   range: KeyRange,
@@ -53,13 +56,12 @@ export function visitRange(
 }
 
 /**
- * Like {@link visitRange}, but it stops once the store's work counter has reached `endWork`, and
- * then returns the rest of the range.
- *
+ * Like {@link visitRange}, but stops once the store's work counter has reached `endWork`, and
+ * returns the rest of the range.
  * Deleted keys stay in the index and do not count toward a request's limit, so even a small request
  * may have to scan many of them. If most keys in a leaf of the index are deleted, this function
- * therefore caches the leaf's live keys in `leaf.tally.few`. Later scans visit only those, if they
- * read at revision `tally.since` or later.
+ * therefore caches the leaf's live keys in `leaf.tally.sparseLiveSlots`. The cache serves later
+ * scans that read at or after `leaf.tally.validFromRevision`.
  */
 export function visitRangeUntilWorkLimit(
   store: VersionStore,

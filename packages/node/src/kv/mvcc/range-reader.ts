@@ -16,7 +16,10 @@ import { sortAndLimit, sortAndLimitInSteps } from "./sort-versions.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NO_SLOT } from "./version-table.ts";
 
-/** A range is read in parts, one per event loop iteration. These limit the size of a part. */
+/**
+ * The most keys and bytes in one part of a range. A range is read in parts, one per event loop
+ * iteration.
+ */
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
 /** A result with more records than this is too large for any reply, so it is not sorted. */
@@ -51,8 +54,8 @@ export interface SelectedPart extends CountedPart {
 
 /**
  * Selects records from a whole range, with etcd's semantics. That includes a quirk that etcd's
- * clients expect: with a sort target other than the key, but no sort order and no filters, only the
- * first `limit` + 1 keys are sorted.
+ * clients expect. If a request sorts by something other than the key, and gives neither a sort
+ * order nor a filter, then only the first `limit` + 1 keys are sorted.
  */
 export function* selectAll(
   store: SizedSource,

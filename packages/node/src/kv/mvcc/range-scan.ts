@@ -18,7 +18,10 @@ import { NO_SLOT } from "./version-table.ts";
  * two milliseconds.
  */
 const WORK_PER_STEP = 4096;
-/** The work budget for counting one part of a range. Work is measured in scanned keys. */
+/**
+ * The keys of a range are counted in parts, so that the count can yield in between. This is the
+ * most work for one part, measured in scanned keys.
+ */
 const WORK_PER_COUNTED_PART = 512;
 /** The cost of finding a position in the key index, in scanned keys. */
 const WORK_PER_SEEK = 16;
@@ -89,7 +92,10 @@ export class RangeScan {
   count = 0;
   /** Whether the limit left out records. */
   more = false;
-  /** The selected versions, in the order of the reply. */
+  /**
+   * The selected records, as their version numbers in the store, in the order in which they are
+   * returned.
+   */
   versions: Uint32Array = NO_VERSIONS;
   readonly #store: VersionStore;
   readonly #endOfRevision: RevisionPoint;

@@ -14,8 +14,8 @@ import type { VersionStore } from "./version-store.ts";
 const FREE_VERSION_COST = 8;
 const UNPIN_VERSION_COST = 1 / 8;
 /**
- * Old versions that are retained for a view may use this fraction of the free quota (the quota
- * minus the current keys and values).
+ * The fraction of the free quota that may be used for old versions kept for a {@link RangeView}.
+ * The free quota is the store's quota minus the size of the current keys and values.
  */
 const HISTORY_MAX_SHARE = 3 / 4;
 /**
@@ -35,7 +35,7 @@ export type ViewRecords = Pick<
 export interface ViewListener {
   /** The size of the compacted versions that the store keeps for this view has changed. */
   onRetained(bytes: number): void;
-  /** See {@link RangeView.loss}. */
+  /** Called when the view becomes invalid. {@link RangeView.loss} has the reason. */
   onLost(): void;
 }
 
@@ -61,10 +61,7 @@ export class RangeView implements PinningReader {
   readonly #store: VersionStore;
   readonly #listener: ViewListener;
   #pinnedCount = 0;
-  /**
-   * The position of the first version that is still pinned: an index into `ranges`, and one into
-   * that range's versions.
-   */
+  /** The first version that is still pinned is `ranges[#nextRange].versions[#nextVersionIndex]`. */
   #nextRange = 0;
   #nextVersionIndex = 0;
   #retainedBytes = 0;
@@ -82,8 +79,9 @@ export class RangeView implements PinningReader {
   }
 
   /**
-   * Sets how large the store may grow while this view's scan delays the sweep. The sweep frees
-   * compacted versions. The limit leaves part of the quota free for writes.
+   * Limits how large the store may grow because of this view. While a view scans, the store
+   * postpones freeing compacted versions, and so it grows. The limit leaves part of the quota free
+   * for writes.
    */
   holdWithin(quotaBytes: number): void {
     const { payloadBytes } = this.#store;
@@ -91,8 +89,8 @@ export class RangeView implements PinningReader {
   }
 
   /**
-   * Marks the view as waiting for its client. From now on, it may delay the sweep only as long as
-   * `WRITE_HEADROOM_BYTES` of the quota stay free.
+   * Marks the view as waiting for its client. From now on, the store postpones freeing compacted
+   * versions for this view only while `WRITE_HEADROOM_BYTES` of the quota stay free.
    */
   yieldToWrites(quotaBytes: number): void {
     this.isWaiting = true;
@@ -110,9 +108,10 @@ export class RangeView implements PinningReader {
   }
 
   /**
-   * Sets the ranges, once. Returns a refusal if a range's revision cannot be read. A compacted
-   * revision is still readable if the view `earlier` has kept its versions from being freed.
-   * `earlier` must still be open, and not yet pinned.
+   * Sets the ranges to read. Call it only once. Returns a refusal if a range's revision cannot be
+   * read.
+   * @param earlier Another view, still open and not yet pinned. The revisions that it keeps in
+   * memory are readable even if they have been compacted.
    */
   add(selections: readonly RangeSelection[], earlier?: RangeView): StoreRefusal | null {
     const state = { revision: this.revision, versions: this.#store };
@@ -131,9 +130,8 @@ export class RangeView implements PinningReader {
   }
 
   /**
-   * Reads a range one part at a time, as an alternative to `count`, `select` and `pin`. `rest`
-   * selects the keys that have not been read yet. Returns the first of them, as of
-   * `oldestRevision`.
+   * Reads the next part of a range, as of `oldestRevision`. `rest` selects the keys that have not
+   * been read yet. Use this method instead of `count`, `select` and `pin` to read a range in parts.
    */
   readPart(rest: RangeSelection): SelectedPart {
     return selectPart(this.#store, rest, this.oldestRevision);

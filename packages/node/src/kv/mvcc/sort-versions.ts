@@ -26,7 +26,10 @@ type Order = Pick<RangeSelection, "sortTarget" | "sortOrder" | "limit">;
 /** Values of up to this total size are sorted without yielding to the event loop. */
 const SORT_STEP_MAX_BYTES: number = 1024 * 1024;
 
-/** Up to this many keys are sorted in one step, however long they are. */
+/**
+ * `keysInOrder` sorts up to this many keys directly, whatever their length. For more keys it uses
+ * the store's sorted index.
+ */
 const DIRECT_SORT_KEYS_MAX = 1024;
 
 const FIELD_BY_SORT_TARGET = {
@@ -92,9 +95,10 @@ export function* sortAndLimitInSteps(
 }
 
 /**
- * Sorts versions by key. It reuses the incremental sort by value, presenting each key as the value.
- * Each key counts as 512 bytes more than its size, so `SORT_STEP_MAX_BYTES` allows at most 2,048
- * versions in one step.
+ * Sorts versions by key, yielding to the event loop between steps. {@link sortAndLimitInSteps}
+ * splits up only sorts by value, so this function passes each key as if it were the value. It also
+ * adds 512 bytes to each key's size, so that even with tiny keys one step sorts at most 2,048
+ * versions (`SORT_STEP_MAX_BYTES` / 512).
  */
 export function sortedByKey(
   store: VersionStore,
@@ -117,8 +121,9 @@ export function sortedByKey(
 
 /**
  * Returns the keys in `slots` that are greater than `after`, sorted and without copying them. A
- * slot is the store's numeric handle for a key. For a large set, this filters the store's sorted
- * index instead of sorting: skipping a million other slots costs less than sorting 20,000 keys.
+ * slot is the store's numeric handle for a key. A large set is not sorted here. Instead, this walks
+ * the store's sorted index of all keys, and picks those in the set. Walking past a million keys
+ * costs less than sorting 20,000.
  */
 export function keysInOrder(
   store: VersionStore,
@@ -159,7 +164,10 @@ function fitsInOneStep(store: SizedSource, versions: readonly number[]): boolean
   return versions.length <= 1 || versions.every(fits);
 }
 
-/** A stable partial sort. It never sorts more than twice `count` versions at a time. */
+/**
+ * Returns the `count` versions with the smallest ranks, sorted. Ties keep their input order. It
+ * never sorts more than `2 * count` versions at a time.
+ */
 function selectSmallest<Rank>(
   versions: readonly number[],
   count: number,

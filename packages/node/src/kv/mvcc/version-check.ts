@@ -12,8 +12,8 @@ import type { SnapshotRows, VersionFields } from "./version-table.ts";
 
 /**
  * A batch of consecutive key versions from a snapshot, stored in part of a buffer. Each version has
- * a fixed-size metadata row and a key-value pair. The rows start at the offset `rowsAt`, and the
- * pairs at the offset `at`.
+ * a fixed-size metadata row and a key-value pair. `rowsAt` is the offset of the first row. The
+ * inherited field `at` is the offset of the first pair.
  */
 export interface VersionBatch extends PairRun, SnapshotRows {
   readonly rowsAt: number;
@@ -39,7 +39,7 @@ export interface VersionTotals {
   readonly payloadBytes: number;
   readonly oldVersionBytes: number;
   readonly deletionBytes: number;
-  /** The size of the puts from the compact revision on, including each version's overhead. */
+  /** The total size of the puts at or after the compact revision, including each version's overhead. */
   readonly putBytes: number;
   /**
    * Whether the snapshot lacks some changes of the compact revision. See
@@ -208,7 +208,10 @@ export class VersionCheck {
   }
 }
 
-/** Whether a row's revisions and version are below 2^53. */
+/**
+ * Whether the row's two revisions and its version number are all below 2^53, and so are safe
+ * JavaScript integers.
+ */
 function hasSafeNumbers(view: DataView, at: number): boolean {
   const highWords = view.getUint32(at) | view.getUint32(at + 8) | view.getUint32(at + 16);
   return highWords >>> 21 === 0;

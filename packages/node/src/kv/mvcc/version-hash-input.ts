@@ -3,8 +3,8 @@ import { STAMP_OFFSET, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts"
 import type { SnapshotRows, VersionFields, VersionTable } from "./version-table.ts";
 
 /**
- * Greater than any key's length, so that two values fit in one number: `stampLow` times this
- * factor, plus the key's length.
+ * Packs two values into element 2 of the {@link VersionHashInput} array, as `stampLow *
+ * STAMP_LOW_MULTIPLIER + keyLength`. It is greater than any key's length.
  */
 const STAMP_LOW_MULTIPLIER = 2 ** 16;
 
@@ -13,14 +13,15 @@ const STAMP_LOW_MULTIPLIER = 2 ** 16;
  * is reused, so each result is valid only until the next call.
  * A version may have a stamp: its write time and author, packed into two 32-bit words. The elements
  * are:
- * - 0: the stamp's high word (other kinds of hashed item put their type tag here)
+ * - 0: the stamp's high word (when the state hash covers something other than a key, this position
+ * holds a type tag)
  * - 1: the key's digest
  * - 2: the stamp's low word, packed with the key's length
  * - 3: the value's CRC
  * - 4 to 6: the create revision, mod revision and version
  * - 7 and 8: the lease id, if any
- * A stamp does not lengthen the array, so it adds no hashing cost to a put. Without a stamp both
- * words are 0, which gives the same hash as in earlier releases.
+ * The array has the same length with or without a stamp, so stamps add no hashing cost to a put.
+ * Without a stamp both words are 0, which gives the same hash as in earlier releases.
  */
 export class VersionHashInput {
   readonly #inputWithLease = new Float64Array(9);

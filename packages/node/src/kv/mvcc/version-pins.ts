@@ -18,20 +18,20 @@ const SCAN_HISTORY_GROWTH_MAX_BYTES: number = 8 * 1024 * 1024;
 const CHARGE_STEP_BYTES = 64 * 1024;
 
 /**
- * A reader that pins versions, as the store sees it. A pinned version stays in memory even if it is
- * compacted.
+ * The store's interface to a reader that pins versions. A pinned version stays in memory even if it
+ * is compacted.
  */
 export interface PinningReader {
   /** The oldest revision that it reads. */
   readonly oldestRevision: number;
   /**
-   * A second allowance for delaying the sweep. After using up `SCAN_HISTORY_GROWTH_MAX_BYTES`, this
-   * reader may still delay it as long as the store, including its history, is no larger than this.
+   * This reader may always delay the sweep while the store, including its history, is no larger
+   * than this. `SCAN_HISTORY_GROWTH_MAX_BYTES` matters only above this size.
    */
   readonly storeMaxBytes: number;
   /**
-   * Whether the reader is waiting for its client. If so, it does not get the allowance
-   * `SCAN_HISTORY_GROWTH_MAX_BYTES`, and only `storeMaxBytes` applies.
+   * Whether the reader is waiting for its client. A waiting reader may delay the sweep only while
+   * the store is within `storeMaxBytes`.
    */
   readonly isWaiting: boolean;
   /** The size of the versions that it has pinned. */
@@ -52,10 +52,11 @@ interface PinnedStore {
 }
 
 /**
- * Keeps the versions of a reply in memory if they are compacted while the reply is being sent.
- * While a reader scans, which takes only CPU time, the sweep waits for it. The reader then pins the
- * versions that it has selected, and the sweep continues. A compacted, pinned version no longer
- * counts as history or against the quota, but is freed only once it has been sent.
+ * Keeps compacted key versions in memory while a reply that contains them is being sent.
+ * A reader first scans the store to select versions. Scanning takes only CPU time, so the sweep
+ * waits for it. The reader then pins the selected versions, and the sweep continues. A compacted,
+ * pinned version no longer counts as history or against the quota, but is freed only once it has
+ * been sent.
  */
 export class VersionPins {
   /** The number of versions that only pins keep in memory. */

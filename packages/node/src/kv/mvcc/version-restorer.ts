@@ -25,10 +25,11 @@ export interface VersionStoreTables {
 
 /**
  * Fills an empty store with the key versions of a snapshot, after `VersionCheck` has validated
- * them. `VersionCheck` detects duplicate keys and missing changes only through hashes, which a
- * forged file could match. So this class checks for both again, and throws a `KvSnapshotError`. Any
- * other validation belongs in `VersionCheck`, because snapshots are also checked without being
- * restored.
+ * them.
+ * This class repeats two checks, and throws a `KvSnapshotError` for a duplicate key or a missing
+ * change. `VersionCheck` detects those two only by comparing hashes, so a forged file could get
+ * past it. Any other validation belongs in `VersionCheck`, because snapshots are also checked
+ * without being restored.
  */
 export class VersionRestorer {
   readonly #tables: VersionStoreTables;
@@ -50,8 +51,8 @@ export class VersionRestorer {
   }
 
   /**
-   * Adds a run of consecutive versions from the snapshot. `startsKey[i]` is 1 if the run's version
-   * `i` is the first version of its key.
+   * Adds a batch of consecutive versions from the snapshot. `startsKey[i]` is 1 if row `i` of the
+   * batch is the first version of its key.
    */
   add(run: VersionBatch, startsKey: Uint8Array): void {
     const { versions, values, keys, index, order, seed } = this.#tables;
@@ -110,9 +111,10 @@ export class VersionRestorer {
   }
 
   /**
-   * The changes within a revision have the sub-revisions 0, 1, 2 and so on. A snapshot from release
-   * 0.2.0 may lack some changes of its compacted revision, which leaves gaps in those numbers. This
-   * renumbers them, because some releases would refuse to load the next snapshot if it had gaps.
+   * Closes gaps in the sub-revisions of the revision at which the store was compacted.
+   * Sub-revisions number the changes within a revision: 0, 1, 2 and so on. A snapshot from release
+   * 0.2.0 may lack some of those changes. If the gaps were kept, some releases would refuse to load
+   * the next snapshot that this store writes.
    */
   #renumberSubRevisions(changeLogVersions: Uint32Array): void {
     const { versions } = this.#tables;

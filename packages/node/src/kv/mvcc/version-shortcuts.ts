@@ -2,20 +2,22 @@ import { countWhile } from "../primitives/binary-search.ts";
 import type { VersionTable } from "./version-table.ts";
 import { NO_SLOT } from "./version-table.ts";
 
-/** A shortcut (skip pointer) is created after every this many versions of a key. */
+/** The distance, in versions of one key, between two shortcuts (skip pointers). */
 export const VERSIONS_PER_SHORTCUT = 64;
 
 interface Shortcut {
   readonly revision: number;
+  /** The numeric handle of the stored version that the shortcut points to. */
   readonly version: number;
 }
 
 /**
- * Skip pointers (shortcuts) into long version chains. Each key's versions form a linked list,
- * newest first. Reads create shortcuts as they walk it, so only the first read of an old revision
- * walks the whole chain.
- * Shortcuts never affect a result. A read follows a shortcut only if its target is newer than the
- * revision being read, and compaction cannot have freed such a version.
+ * Skip pointers (shortcuts) that speed up reads of old revisions. Each key's versions form a linked
+ * list, newest first. A read creates shortcuts as it walks the list, so later reads can skip most
+ * of that walk.
+ * A shortcut may point to a version that compaction has freed, but such a shortcut is never
+ * followed. A read only follows shortcuts to versions newer than the revision that it reads, and
+ * those cannot have been compacted.
  */
 export class VersionShortcuts {
   /** Versions that {@link findFirstAfter} has walked past, in total. */

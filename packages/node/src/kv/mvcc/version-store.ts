@@ -68,9 +68,9 @@ interface KeyValuePair {
 }
 
 /**
- * Only key-value pairs of at least this size count towards `grownBytes`, which postpones snapshots.
- * Small pairs must not postpone a snapshot. Keeping their entries in the log costs much more memory
- * and startup time than their size suggests.
+ * The minimum size of a key-value pair that counts towards `grownBytes`. A higher `grownBytes`
+ * postpones the next snapshot, so entries stay in the log for longer. Small pairs are excluded,
+ * because their log entries cost much more memory and startup time than their size suggests.
  */
 const LARGE_PAIR_BYTES = 1024;
 /**
@@ -205,8 +205,8 @@ export class VersionStore {
 
   /**
    * How much the total size of large key-value pairs has grown since {@link noteSnapshot} or the
-   * last restore. A snapshot would only write these bytes again, so they are a reason to postpone
-   * it.
+   * last restore. A snapshot would copy these bytes from the log without freeing any disk space, so
+   * the node postpones the snapshot as this number grows.
    */
   get grownBytes(): number {
     return Math.max(0, this.#grownBytes);
@@ -364,7 +364,7 @@ export class VersionStore {
     return this.#values.pairAt(this.#versions.locationOf(version));
   }
 
-  /** Copies the first `bytes` of the key followed by the value. */
+  /** Copies the start of {@link pairOf} to `target`, at offset `at`. `bytes` is the length to copy. */
   copyPair(version: number, bytes: number, target: Uint8Array, at: number): void {
     this.#values.copyPair(this.#versions.locationOf(version), bytes, target, at);
   }
@@ -385,7 +385,7 @@ export class VersionStore {
     return this.#values.pairBytesAt(this.#versions.locationOf(version));
   }
 
-  /** The memory that the put of `version` took, or 0 for a deletion. */
+  /** The memory that `version` takes, including overhead, if it is a put. 0 for a deletion. */
   putBytesOf(version: number): number {
     return this.isDeletion(version) ? 0 : this.bytesOf(version) + VERSION_OVERHEAD_BYTES;
   }
@@ -620,7 +620,10 @@ export class VersionStore {
     this.#values.compactStep();
   }
 
-  /** Adds a key's newest version after `newest`, which is {@link NO_SLOT} for a new key. */
+  /**
+   * Adds a version to a key. `newest` is the key's current version, or {@link NO_SLOT} for a new
+   * key.
+   */
   #add({ key, value }: KeyValuePair, newest: number, fields: VersionFields): void {
     if (newest !== NO_SLOT) this.#supersede(newest);
     const version = this.#versions.add(fields, newest);

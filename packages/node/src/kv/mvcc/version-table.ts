@@ -7,15 +7,15 @@ import type { Stamp } from "../primitives/stamp.ts";
 const CHUNK_BITS = 12;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;
 /**
- * The size of a slot, which holds one version's metadata. Its fields, by byte offset:
+ * The size of a slot, which holds the metadata of one version of a key. Its fields, by byte offset:
  * - 0, 8, 16 (f64): createRevision, modRevision, version
- * - 24 (f64): where the key and value are stored
- * - 32, 36 (u32, as are the rest): the value's CRC, the key's digest
- * - 40: the key's own slot number
- * - 44: the previous version's slot, plus one
- * - 48, 52: the lease id (high and low word)
- * - 56: the position within the revision
- * - 60, 64: the stamp, which encodes the write's time and author (high and low word)
+ * - 24 (f64): the location, which says where the key and value are stored
+ * - 32, 36 (u32): the value's CRC, the key's digest
+ * - 40 (u32): `keySlot`, the number that identifies the key
+ * - 44 (u32): the previous version's slot plus one, or 0 if there is none
+ * - 48, 52 (u32): the lease id (high and low word)
+ * - 56 (u32): the sub-revision, which is the change's position within its revision
+ * - 60, 64 (u32): the stamp, which encodes the write's time and author (high and low word)
  */
 const SLOT_BYTES = 68;
 /** No such slot. */
@@ -33,7 +33,7 @@ export interface VersionFields extends Stamp {
   /** Both words are 0 for no lease. */
   readonly leaseHigh: number;
   readonly leaseLow: number;
-  /** 0 for the first change of its revision, 1 for the second, … */
+  /** The sub-revision: 0 for the first change of its revision, 1 for the second, … */
   readonly sub: number;
 }
 
@@ -66,8 +66,8 @@ export class VersionTable {
   }
 
   /**
-   * Allocates a slot for a version that follows `previous` (or {@link NO_SLOT}). Its location is not
-   * set.
+   * Allocates a slot for a new version. `previous` is the slot of the key's previous version, or
+   * {@link NO_SLOT}. Set the new version's location afterwards, with {@link setLocation}.
    */
   add(fields: VersionFields, previous: number): number {
     const slot = this.#allocateSlot();

@@ -1,7 +1,7 @@
 /**
  * The store level is the cluster's data format version, and determines which commands the store
- * accepts. A log entry raises it once every member supports the new level, unless an operator has
- * put the upgrade on hold. It never decreases.
+ * accepts. Once every member supports a newer level, a log entry switches the cluster to that
+ * level, unless an operator has put the upgrade on hold. The level never decreases.
  */
 export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10;
 
@@ -38,7 +38,10 @@ const FEATURES = {
    * the user who wrote it.
    */
   stamps: 8,
-  /** Sessions deduplicate an application's commands, and snapshots hold its replies. */
+  /**
+   * Sessions also deduplicate the commands of a user's own state machine, and snapshots hold the
+   * replies to those commands.
+   */
   commandSessions: 9,
   /** The log has a compact encoding for a compare-and-swap transaction on one key. */
   guardedWrites: 10,

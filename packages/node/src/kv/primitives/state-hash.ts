@@ -62,8 +62,8 @@ export class StateHash {
   }
 
   /**
-   * Hashes the set, together with the state's other fields in `otherFields`, to 16 hexadecimal
-   * digits.
+   * Returns a hash of the set and `otherFields`, as 16 hexadecimal digits. `otherFields` holds the
+   * parts of the state that are not elements of the set.
    */
   digest(otherFields: readonly number[]): string {
     this.#hashElement(this.#low, this.#high, Float64Array.from(otherFields));

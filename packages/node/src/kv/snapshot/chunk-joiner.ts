@@ -1,6 +1,7 @@
 /**
- * Up to this total size, parts are kept as they are, and so exist twice in memory after `take` has
- * copied them. For so little data, that is cheaper than mapping memory for a resizable buffer.
+ * Until the total reaches this size, added parts are kept in a plain array instead of in resizable
+ * buffers. Such parts briefly take twice their memory when `take` copies them. For so little data,
+ * that is cheaper than allocating a resizable buffer.
  */
 const SMALL_BYTES = 2 * 1024 * 1024;
 const SEGMENT_BYTES = 4 * 1024 * 1024;

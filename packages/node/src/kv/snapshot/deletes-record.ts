@@ -1,8 +1,12 @@
 /*
  * Encodes and decodes the snapshot record {@link TAG_COMPACTED_DELETES}, which summarizes the
- * deletes that automatic compaction has discarded. Each span is a key range in which keys may have
- * been deleted. `since` is the first revision that the summary covers, and `sub` is a delete's
- * position within its revision. Both are stored plus one, so that 0 can stand for -1 or null.
+ * deletes that automatic compaction has discarded.
+ * - `since` is the first revision that the summary covers. It can be -1, so it is stored as `since
+ * + 1`.
+ * - Each span is a key range, from `first` to `last`, in which keys may have been deleted at or
+ * before `revision`.
+ * - If a span stands for exactly one delete, `sub` is that delete's position within `revision`,
+ * stored as `sub + 1`. Otherwise `sub` is null, stored as 0.
  */
 import { setSafeInteger } from "../encoding/integers.ts";
 import type { DeletedSpan } from "../mvcc/compacted-deletes.ts";

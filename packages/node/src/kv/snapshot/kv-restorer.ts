@@ -52,8 +52,8 @@ const PREALLOCATED_KEYS_MAX = 4 * 1024 * 1024;
 type OnLoaded = (state: KvState, hasApplication: boolean) => void;
 
 /**
- * Receives the application's part of a snapshot. The application is the user's own state machine.
- * By default that part is skipped.
+ * Where to deliver the application's state that a snapshot contains. The application is the user's
+ * own state machine. If neither field is set, that state is skipped.
  */
 interface ApplicationTarget {
   /** Receives the application's state as the chunks arrive, before the snapshot has been verified. */
@@ -66,9 +66,9 @@ interface ApplicationTarget {
 export interface SnapshotSummary {
   readonly stateHash: string;
   /**
-   * Whether some changes are missing from the revision at which the store was compacted. If that
-   * revision changed a key more than once, release 0.2.0 saved only the last change. No read can
-   * see the others, so the snapshot is still valid.
+   * Whether the snapshot lacks some changes made at the compaction revision itself. If one
+   * transaction at that revision changed a key several times, release 0.2.0 saved only the last
+   * change. No read can see the earlier changes, so the snapshot is still valid.
    */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -124,8 +124,9 @@ export class KvRestorer implements StateRestorer {
   }
 
   /**
-   * Loads the application's state from `content`, which supplies the snapshot's bytes a second
-   * time. Returns null if there is nothing to load.
+   * Loads the application's state. Call it after the whole snapshot has passed through
+   * {@link write}. `content` must supply the same snapshot again, from the start. Returns null if
+   * there is nothing to load.
    * @throws {KvSnapshotError} if the snapshot is incomplete or invalid. The application is not
    * called then.
    */
@@ -238,7 +239,8 @@ export class KvRestorer implements StateRestorer {
     const preallocatedKeyCount = hasMvcc
       ? Math.min(reader.safeInteger(), PREALLOCATED_KEYS_MAX)
       : 0;
-    // A store that serves etcd's API starts at revision 1, so that revision may have no change.
+    // A store that serves etcd's API is already at revision 1 before its first write. So do not
+    // expect a key change at that revision.
     const initialRevision = hasFeature(this.#state, "etcdApi") ? 1 : 0;
     const firstRevision = Math.max(compactRevision, Math.min(initialRevision, revision));
     const span = { compactRevision, firstRevision, revision };
@@ -355,9 +357,9 @@ export class KvRestorer implements StateRestorer {
       if (response === null) throw damagedSnapshotError("a session has an invalid response");
       session.responses.set(serial, response);
     }
-    // Reject a session whose last activity is after the applied index. The snapshot writer takes
-    // such an index to mean that the session changed after writing began. So the next snapshot
-    // would omit this session.
+    // Reject a session whose last activity is after the applied index, because the next snapshot
+    // would lose it. The snapshot writer skips such sessions, assuming that they changed after it
+    // began writing.
     if (session.lastActiveIndex > this.#state.appliedIndex) {
       throw damagedSnapshotError("a session was active after the last applied command");
     }

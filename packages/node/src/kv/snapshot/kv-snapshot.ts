@@ -61,15 +61,14 @@ const FIRST_KEY: Uint8Array = new Uint8Array(1);
  * are immutable, and are not compacted until the snapshot ends. So the snapshot scans the keys in
  * order and skips newer versions. Sessions are mutable. If a session is about to change before it
  * is written, its old state is saved. That copy is called a preimage.
+ * The snapshot's contents depend on the store's level, which is the version number of its data
+ * format.
  */
 export class KvSnapshot implements StateSnapshot {
   readonly #state: KvState;
   readonly #snapshotPoint: RevisionPoint;
   readonly #compactRevision: number;
-  /**
-   * Whether the store uses version 1 of its data format, which keeps no history of keys. The code
-   * calls that version the store's level.
-   */
+  /** Whether the store is at level 1, which keeps no history of keys. */
   readonly #isLevel1: boolean;
   readonly #formatVersion: number;
   /** The random ids that successive leaders have committed, by which clients detect a restore. */
@@ -78,9 +77,9 @@ export class KvSnapshot implements StateSnapshot {
   readonly #access: AccessState | null;
   readonly #servesEtcd: boolean;
   /**
-   * A copy of the store's summary of the deletes that compaction has discarded. Some compacted
-   * deletes are still in memory and not yet in that summary, so the scan adds them. Null if the
-   * snapshot omits the summary.
+   * A copy of the store's summary of deletions older than the compaction revision. The summary may
+   * still lack deletions that have not been freed from memory. The key scan adds those to this
+   * copy. Null if the snapshot omits the summary.
    */
   readonly #compactedDeletes: CompactedDeletes | null;
   /** The encoded list of users who have written keys. Null below store level 8. */
@@ -257,8 +256,8 @@ export class KvSnapshot implements StateSnapshot {
         continue;
       }
       const next = this.#sessions.next();
-      // Sessions are ordered by activity: once one was active after the snapshot began, so were the
-      // rest.
+      // Sessions are sorted by their last activity. If this session was active after the snapshot
+      // began, so were all the remaining ones, and the scan can stop.
       if (next.done === true || next.value.lastActiveIndex > this.#appliedIndex) {
         this.#sessionsWrittenBeforeIndex = this.#appliedIndex + 1;
         this.#writtenSessionIds.clear();
@@ -290,7 +289,10 @@ export class KvSnapshot implements StateSnapshot {
     if (isEnd && this.#sessionPreimages.length === 0) this.#stage = "application";
   }
 
-  /** Collects about `bytes` of the next versions. */
+  /**
+   * Collects the next unwritten key versions in `#blockVersions`, until their total size reaches
+   * about `bytes`.
+   */
   #collectVersions(bytes: number): void {
     const { versions } = this.#state;
     let bytesLeft = this.#moveKeyVersionsToBlock(bytes);
@@ -350,8 +352,9 @@ export class KvSnapshot implements StateSnapshot {
       const modRevision = versions.modRevisionOf(at);
       if (modRevision > revision) continue;
       if (modRevision >= this.#compactRevision) {
-        // Keep every version from the compaction point on, because a watch may start there, and one
-        // revision can change a key repeatedly.
+        // Keep every version at or after the compaction revision, because a watch may start at that
+        // revision. A key may have several versions with the same revision, and all of them are
+        // kept.
         found.push(at);
         oldestRevision = modRevision;
         continue;

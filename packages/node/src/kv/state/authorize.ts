@@ -16,7 +16,10 @@ const SHOWN_KEY_MAX_BYTES = 80;
 /** The estimated CPU cost of checking one key, in the work units of ports/work.ts. */
 const KEY_CHECK_WORK = 8;
 
-/** Refused because checking permissions on so many keys would block the event loop. */
+/**
+ * The refusal to list leases when checking the user's permission on every leased key would block
+ * the event loop.
+ */
 const TOO_MANY_LEASED_KEYS: StoreRefusal = {
   code: "permissionDenied",
   message: `over ${LIMITS.listedLeaseKeys.value} keys have leases, so listing the leases needs permission to read every key`,
@@ -105,8 +108,8 @@ function isGranted(state: LeaseState, rights: Rights, permission: RequiredPermis
     case "readAllLeases":
       return readable.coversAll || coversAllLeases(state, readable);
     case "renewLease":
-      // The owner may always renew. Otherwise another user could lock the owner out by attaching a
-      // key to the lease.
+      // The lease's owner may always renew it. Otherwise another user could prevent renewals by
+      // attaching a key that the owner may not write.
       if (state.leases.find(permission.leaseId)?.owner === rights.owner) return true;
       return mayWriteLease(state, rights, permission.leaseId);
     case "writeLease":

@@ -7,8 +7,8 @@ export const NO_AUTHOR = 0;
 const ADMIN_AUTHOR = 1;
 
 /**
- * The capacity of the author table. It is several times the limit on users, so a full table always
- * contains a deleted user that can be evicted.
+ * The most user names that {@link Authors} holds. This is several times the maximum number of
+ * users, so a full table always contains a deleted user that can be evicted.
  */
 export const AUTHOR_TABLE_CAPACITY = 4096;
 
@@ -47,7 +47,7 @@ export class Authors {
     return this.#lastNumber;
   }
 
-  /** `author` must be above {@link last}. */
+  /** Adds a name to the table. `author` must be higher than every number so far. */
   add(author: number, name: string): void {
     this.#names.set(author, name);
     this.#numbers.set(name, author);

@@ -49,14 +49,17 @@ export class KvState {
   revision = 0;
   /** Whether a member serves etcd's API, as a leader last recorded it. */
   servesEtcd = false;
-  /** The highest cluster time of any applied command. Sessions and leases expire by it. */
+  /**
+   * The cluster's replicated clock: the highest timestamp of any applied command. Session and lease
+   * expiry use this clock.
+   */
   clusterTimeMs = 0;
   /** Index of the last applied command. */
   appliedIndex = 0;
   /**
    * The most recent epochs, oldest first. An epoch is one period of leadership. Each has a random
-   * id, which clients compare to detect a diverged history. The array is replaced, never modified,
-   * so a snapshot may keep it.
+   * id, which clients compare to detect a diverged history. The array is never modified in place,
+   * so a snapshot need not copy it.
    */
   epochs: readonly Epoch[] = [];
   access: AccessState = new AccessState();
@@ -80,8 +83,8 @@ export class KvState {
   }
 
   /**
-   * Sets the time to record with an entry's writes. Call it before the writes. They have no author
-   * until {@link setWriteAuthor} is called.
+   * Sets the time to record with an entry's writes. Call it before the writes. It also clears the
+   * author (the user recorded with each write), which {@link setWriteAuthor} sets.
    */
   stampTime(timeMs = 0): void {
     if (hasFeature(this, "stamps")) this.versions.stamp = packStamp(timeMs, NO_AUTHOR);
@@ -175,7 +178,7 @@ export class KvState {
     return created;
   }
 
-  /** Deletes an existing key, given its newest version. */
+  /** Deletes an existing key. `version` is the slot of the key's newest record in {@link versions}. */
   delete(version: number, revisionPoint: RevisionPoint): void {
     this.#detachFromLease(version);
     this.versions.delete(version, revisionPoint);
@@ -229,8 +232,8 @@ export class KvState {
   }
 
   /**
-   * Before a staged write changes which keys a lease has, saves the current set for readers, who
-   * must not see that write yet.
+   * Saves a copy of a lease's key set before a staged write changes the set. Readers use the copy,
+   * because they must not see that write yet.
    */
   #saveVisibleKeys(id: LeaseId): void {
     const { keysBeforePendingWrite } = this.leases;

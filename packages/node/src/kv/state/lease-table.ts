@@ -7,6 +7,7 @@ import { inOrder } from "../primitives/in-order.ts";
 import { leaseWords } from "../primitives/lease-id.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
 
+/** Marks an input to the state hash as a lease, to tell it from other kinds of record. */
 const LEASE_HASH_TAG = 3;
 
 /**
@@ -21,7 +22,7 @@ export function tooManyLeasesMessage(maximum: number): string {
 export interface Lease {
   readonly id: LeaseId;
   readonly ttlMs: number;
-  /** The cluster time at which the lease expires. */
+  /** When the lease expires, in cluster time: the clock that leaders replicate through the log. */
   readonly endsAtMs: number;
 }
 
@@ -49,9 +50,8 @@ export class LeaseTable {
   /** No lease expires before this time, so {@link expiredAt} need not scan the leases until then. */
   #earliestPossibleExpiryMs = Infinity;
   /**
-   * A large write is applied in several steps, and readers must not see it until the last.
-   * Meanwhile, this holds the keys that each affected lease had before the write. Null at other
-   * times.
+   * While a large write is being applied in several steps, the keys that each affected lease had
+   * before the write. Readers get these keys until the write is complete. Null at other times.
    */
   keysBeforePendingWrite: Map<LeaseId, ReadonlySet<number>> | null = null;
 
@@ -93,9 +93,9 @@ export class LeaseTable {
   }
 
   /**
-   * Whether `isPermitted` is true for every key of a lease. `cacheKey` identifies the permission
-   * check that `isPermitted` makes: keys that have already passed with the same object may be
-   * skipped.
+   * Whether `isPermitted` is true for every key of a lease. Results are cached under `cacheKey`, so
+   * pass the same object only for the same permission check. A key that has already passed that
+   * check may be skipped.
    */
   everyKey(id: LeaseId, cacheKey: object, isPermitted: (slot: number) => boolean): boolean {
     const keys = this.keysOf(id);

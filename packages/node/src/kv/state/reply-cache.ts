@@ -33,8 +33,8 @@ export class ReplyCache {
   }
 
   /**
-   * Evicts the oldest replies if the cache is full: most belong to idle or dead clients, which will
-   * not retry.
+   * Caches a reply, and evicts the oldest ones if the cache is full. Old replies mostly belong to
+   * idle or dead clients, which will not retry.
    */
   add(index: LogIndex, reply: Uint8Array): void {
     if (reply.length > REPLY_MAX_BYTES || this.#replies.has(index)) return;

@@ -32,16 +32,16 @@ const RESPONSE_HASH_TAG = 2;
 const OWNER_HASH_TAG = 4;
 
 /**
- * A session's response map is shrunk only when there are more than this many sessions. A full map
- * takes 2 KiB. With few sessions that is affordable, and saves busy sessions from reallocating
- * their maps.
+ * Response maps are shrunk only while there are more than this many sessions. A map at full size
+ * takes 2 KiB, which is affordable for fewer sessions. Not shrinking it saves a busy session from
+ * growing it again.
  */
 const TRIM_ABOVE_SESSION_COUNT = 1000;
 
 /** A client's session in the replicated state. */
 export interface Session {
   /**
-   * A random number if the store's data format is at level 3 or higher. At lower levels, it is the
+   * A random number. In a store whose data format version (its level) is below 3, it is instead the
    * index of the log entry that opened the session.
    */
   readonly id: number;
@@ -49,7 +49,10 @@ export interface Session {
   readonly ttlMs: number;
   /** Index of the last entry that used the session. */
   readonly lastActiveIndex: number;
-  /** The cluster time of that entry. */
+  /**
+   * The cluster time of that entry, which comes from the timestamps that leaders write into the
+   * log.
+   */
   readonly lastActiveMs: number;
   /**
    * The client numbers its changes with increasing serials. It has acknowledged the responses to
@@ -65,8 +68,8 @@ interface MutableSession extends Session {
   ackedBelow: number;
   readonly responses: SequenceMap<ChangeResult>;
   /**
-   * The session's contribution to the state hash, or null if it has changed since that was
-   * computed.
+   * The session's cached contribution to the state hash. Null if the session has changed and must
+   * be hashed again.
    */
   hashSums: HashSums | null;
 }
@@ -79,8 +82,9 @@ export interface CommandTime {
 
 /**
  * Client sessions (Diss. §6.3). A session keeps the response to each change until the client
- * acknowledges it, so a change that appears twice in the log takes effect once. The table depends
- * only on the entries: its time is the timestamps that leaders write into the log.
+ * acknowledges it, so a change that appears twice in the log takes effect once. The table is
+ * deterministic: it measures time by the timestamps that leaders write into the log, never by the
+ * local clock.
  */
 export class SessionTable {
   /**
@@ -119,8 +123,8 @@ export class SessionTable {
   }
 
   /**
-   * The number of stored responses in excess of the {@link GUARANTEED_REPLIES_PER_SESSION} that
-   * each session may always hold, summed over all sessions.
+   * The number of stored responses that exceed their session's allowance, summed over all sessions.
+   * Each session's allowance is {@link GUARANTEED_REPLIES_PER_SESSION}.
    */
   get extraReplies(): number {
     return this.#extraReplies;
@@ -293,9 +297,9 @@ export class SessionTable {
   }
 
   /**
-   * Evicts the least recently active session. Several sessions can tie, because one entry can use
-   * several, and a snapshot does not record their order. The smallest id is then chosen, so that
-   * every node evicts the same session.
+   * Evicts the least recently active session. Sessions tie if they were last used by the same log
+   * entry. A snapshot does not record the order of tied sessions, so that order can differ between
+   * nodes. Choosing the smallest id makes every node evict the same session.
    */
   #evictLeastRecentlyActive(): void {
     let idlest: MutableSession | null = null;
@@ -363,15 +367,15 @@ function extraRepliesOf({ responses }: Session): number {
 
 /** A response encoded as numbers, for the hash and for snapshots. */
 export interface ResponseFields {
-  /**
-   * 1 put, 2 deleted, 3 conditionFailed, 4 txn, 5 compacted, 6 leaseGranted, 7 leaseRevoked, 8
-   * refused, 9 commandApplied.
-   */
+  /** The code of the response's kind, from 1 to 9. {@link responseFields} assigns the codes. */
   readonly kind: number;
   readonly revision: number;
   /**
-   * Depends on `kind`: whether something changed (1 or 0), the key's revision, the lease's TTL, or
-   * the refusal.
+   * A value that depends on the response's kind:
+   * - put, deleted, txn: 1 if it created, deleted or changed a key, respectively. Otherwise 0.
+   * - conditionFailed: the key's current revision.
+   * - leaseGranted: the TTL in ms.
+   * - refused: the position of the error code in `STORABLE_ERROR_CODES`.
    */
   readonly detail: number;
   /** The entry that produced the response. */

@@ -59,9 +59,9 @@ export function overQuotaAllowanceBytes({ maxBytes }: Pick<StoreLimits, "maxByte
 }
 
 /**
- * How many replies each client session may always have stored. The store keeps a write's reply, for
- * deduplicating retries, until the client acknowledges it. This minimum lets every client make
- * progress.
+ * The number of stored replies that every client session is guaranteed, so that each client can
+ * make progress. To deduplicate retries, the store keeps a write's reply until the client
+ * acknowledges it.
  */
 export const GUARANTEED_REPLIES_PER_SESSION = 4;
 

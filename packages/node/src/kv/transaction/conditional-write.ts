@@ -1,10 +1,12 @@
 /*
  * A fast path for transactions of the form "if this key is unchanged, put or delete it, else read
- * it". Nearly all transactions from Kubernetes, and from the client library's `update` and locks,
- * have this form. They are too small to reach a cost limit, and no step follows the write. So they
- * can skip the planning, write buffering and yielding of the general `TransactionRun`. The result
- * must be exactly the same, because members on an older release apply the same entry with
- * `TransactionRun`.
+ * it". Kubernetes sends almost only this form, and so does our client library for `update` and for
+ * locks.
+ * The general path, `TransactionRun`, plans a transaction, buffers its writes, and yields to the
+ * event loop. None of that is needed here: these transactions are too small to reach a cost limit,
+ * and no step follows the write.
+ * Both paths must give exactly the same result, because members on an older release apply the same
+ * entry with `TransactionRun`.
  */
 import type { Operation, OperationAnswer, PutOperation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
@@ -25,8 +27,9 @@ interface ConditionalWrite extends Transaction {
 }
 
 /**
- * Whether the transaction has at most one condition, and in each branch at most one step,
- * optionally preceded by a count-only read. Each must address a single key.
+ * Whether the transaction has the form that the fast path handles. It may have at most one
+ * condition. Each branch may have at most one step, optionally preceded by a count-only read. The
+ * condition and all steps must each address a single key.
  */
 export function isConditionalWrite(transaction: Transaction): transaction is ConditionalWrite {
   const { compare, success, failure } = transaction;
@@ -39,8 +42,8 @@ export function isConditionalWrite(transaction: Transaction): transaction is Con
 }
 
 /**
- * A leading count-only read is allowed, because the client sends one before a put with a lease, to
- * learn whether the key is new.
+ * A branch may start with a count-only read. When our client puts a key with a lease, it adds such
+ * a read to learn whether the key is new.
  */
 function isSimpleBranch(steps: readonly Operation[]): boolean {
   const first = steps[0];

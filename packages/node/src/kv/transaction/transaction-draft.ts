@@ -22,7 +22,10 @@ const WORK_PER_INDEXED_PUT = 30;
 /** A put that is not in the store yet. */
 interface DraftPut {
   readonly operation: PutOperation;
-  /** The stored version that it replaces, or {@link NO_SLOT}. Valid once the put is indexed. */
+  /**
+   * The number of the stored record that this put replaces, or {@link NO_SLOT} if there is none. It
+   * is set by `#updateIndex`.
+   */
   replacedVersion: number;
 }
 
@@ -30,9 +33,8 @@ interface DraftPut {
  * The store as a transaction sees it: a stored revision, overlaid with the transaction's own
  * writes. The store changes only at {@link commit}, so the transaction can still be refused after
  * its whole reply has been built.
- *
- * Records are addressed by number. Stored versions have numbers from 0 up, and the draft's own puts
- * have negative numbers below {@link NO_SLOT}.
+ * A record is one version of a key, and is identified by a number. Stored records are numbered from
+ * 0 up. {@link NO_SLOT} (-1) means no record. The draft's own puts are numbered -2, -3, and so on.
  */
 export class TransactionDraft implements SizedSource {
   /**
@@ -42,6 +44,10 @@ export class TransactionDraft implements SizedSource {
   scannedKeys = 0;
   readonly #state: KvState;
   readonly #store: VersionStore;
+  /**
+   * The point in the store's history at which the draft reads. `sub` is the sub-revision: Infinity
+   * means after all of the revision's changes.
+   */
   readonly #basePoint: RevisionPoint;
   readonly #pacer: Pacer;
   readonly #puts: DraftPut[] = [];
@@ -166,8 +172,8 @@ export class TransactionDraft implements SizedSource {
     for (const write of this.#writes) {
       if (this.#pacer.shouldYield) yield;
       if (!("operation" in write)) {
-        // Scan the range again. The earlier writes are in the store by now, so this finds the same
-        // keys as the draft did at this step.
+        // This write is a delete, so scan its range again. The transaction's earlier writes are in
+        // the store by now, so the scan finds the same keys as the draft's `delete` did.
         yield* this.#pacer.visit(write, { revision, sub: Infinity }, (version) => {
           this.#state.delete(version, { revision, sub: sub++ });
           return true;

@@ -12,7 +12,11 @@ import type { StoreRefusal } from "../commands/kv-result.ts";
 import { LEGACY_LIMITS, noCost, checkCost } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 
-/** @param start The store's revision, and the number of keys that the conditions have scanned. */
+/**
+ * Estimates a transaction's cost, and returns a refusal if it exceeds the limits.
+ * @param start The store's revision, and the number of keys already scanned to evaluate the
+ * transaction's comparisons.
+ */
 export function* checkEstimatedCost(
   store: VersionStore,
   steps: readonly Exclude<Operation, { kind: "txn" }>[],

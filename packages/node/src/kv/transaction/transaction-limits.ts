@@ -16,8 +16,8 @@ export interface CostLimits {
    */
   readonly operations: number;
   /**
-   * Whether the keys that conditions and deletes scan count towards the limit on scanned keys. The
-   * keys that reads scan always do.
+   * If true, `LIMITS.scannedKeys` applies to keys scanned by reads, conditions and deletes. If
+   * false, it applies only to keys scanned by reads.
    */
   readonly countsEveryScan: boolean;
   readonly deletedKeys: number;
@@ -27,8 +27,8 @@ export interface CostLimits {
 }
 
 /**
- * How many full scans of the store a transaction's conditions and deletes may make before they
- * count against a limit.
+ * A transaction's conditions and deletes may scan the whole store this many times for free. Any
+ * further keys that they scan count towards `LIMITS.rescannedKeys`.
  */
 export const UNCHARGED_FULL_SCANS = 3;
 
@@ -70,20 +70,20 @@ export function limitsOf(
  * reply must fit in one frame.
  */
 export interface TransactionCost {
-  /** Keys that it scans: see {@link CostLimits.countsEveryScan}. */
+  /** The number of keys scanned. {@link CostLimits.countsEveryScan} says which scans count. */
   keys: number;
   /**
-   * The keys that conditions and deletes scan, unless `keys` counts them. It starts below zero by
-   * the size of {@link UNCHARGED_FULL_SCANS} full scans, so it is positive only once those are used
-   * up.
+   * The number of keys scanned by conditions and deletes, minus a free allowance of
+   * {@link UNCHARGED_FULL_SCANS} times the store's key count. Negative until the allowance is used
+   * up. If `countsEveryScan` is set, these scans are added to `keys` instead.
    */
   excessScannedKeys: number;
   deletedKeys: number;
-  /** Records in its reply. */
+  /** The number of key-value records in the reply. */
   records: number;
-  /** Bytes of their keys and values. */
+  /** The total size of the keys and values in the reply. */
   recordBytes: number;
-  /** MessagePack values of its reply, apart from the records. */
+  /** The number of MessagePack values that encode the operations' results, excluding the records. */
   stepValues: number;
 }
 

@@ -28,10 +28,7 @@ import { NO_SLOT } from "../mvcc/version-table.ts";
 
 type LeafOperation = Exclude<Operation, { kind: "txn" }>;
 
-/**
- * The branch that a transaction takes. The branches of nested transactions are chosen at the same
- * time.
- */
+/** The branch that a transaction takes. Each nested transaction in that branch has its own plan. */
 interface Plan {
   readonly succeeded: boolean;
   readonly steps: readonly (LeafOperation | Plan)[];
@@ -309,8 +306,9 @@ export class TransactionRun {
       yield* draft.delete(step, (record) => {
         cost.deletedKeys += 1;
         if (step.prevKv) deletedRecords.push(record);
-        // Stop once the refusal is certain. At store level 2 the estimate has already accepted the
-        // transaction, so the delete must finish.
+        // Stop deleting once a limit is exceeded, because the transaction will be refused. Without
+        // exact limits, the transaction was already accepted on its estimated cost, so the delete
+        // must finish.
         const isWithinLimits =
           cost.deletedKeys <= limits.deletedKeys && deletedRecords.length <= limits.records;
         return isWithinLimits || !this.#hasExactLimits;

@@ -1,7 +1,7 @@
 import type { Operation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 
-/** How many MessagePack values each part of a transaction is encoded as. */
+/** The number of MessagePack values needed to encode each part of a transaction. */
 const MESSAGEPACK_VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
 
 /**
@@ -41,7 +41,10 @@ export function isLongTransaction(transaction: Transaction): boolean {
   return transactionLength(transaction) > LIMITS.transactionOperations.value;
 }
 
-/** What a transaction may write: both branches count, at every depth. */
+/**
+ * An upper bound on a transaction's writes: the totals over both branches, including nested
+ * transactions.
+ */
 export interface PossibleWrites {
   puts: number;
   deletes: number;

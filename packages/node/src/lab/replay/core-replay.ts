@@ -7,8 +7,8 @@ import { TracedCore } from "../../trace/traced-core.ts";
 import { FLAWED_CORES } from "./flawed-core.ts";
 
 /**
- * Restores this release's Raft core from a trace's checkpoint, to replay the inputs recorded after
- * it.
+ * Replays a recorded trace on this release's Raft core. The core is restored from a checkpoint in
+ * the trace, and is then fed the inputs that follow the checkpoint.
  */
 export class CoreReplay {
   readonly core: TracedCore;
@@ -21,8 +21,8 @@ export class CoreReplay {
   #randomValues: number[] = [];
 
   /**
-   * `missingRule` is set if the trace came from a deliberately flawed core, which omits that Raft
-   * safety rule. The replay then uses the same flawed core.
+   * `checkpoint.missingRule` names a Raft safety rule that was deliberately left out of the core
+   * that recorded the trace. If it is set, the replay uses the same flawed core.
    */
   constructor(checkpoint: SavedCheckpoint & { readonly missingRule?: unknown }) {
     const { plain, beforeFirst } = checkpoint.image;
@@ -49,8 +49,8 @@ export class CoreReplay {
 
   /**
    * Feeds one recorded input to the core, and returns the core's effects as trace rows.
-   * `recordedEffects` holds the effects of the original run. Its `dice` rows are the random numbers
-   * drawn then, which the core now gets again.
+   * `recordedEffects` holds the rows that the original run produced. Rows of kind `dice` record the
+   * random numbers that the original core drew. The replayed core is given the same numbers.
    */
   step(input: Row, recordedEffects: readonly Row[]): Row[] {
     this.#randomValues = recordedEffects

@@ -39,8 +39,8 @@ export class TraceReplay {
       if (isEffect(input[0]) || input[0] === "time") continue;
       let end = at + 1;
       while (isEffect(rows[end]?.[0])) end += 1;
-      // Stop replaying a core once it diverges, because its remaining inputs are replies to
-      // messages that it never sent.
+      // Stop replaying a core once its output differs from the recording. The remaining inputs
+      // reply to recorded messages, which this core has not sent.
       if (!this.#step(replay, input, rows.slice(at + 1, end))) this.#cores.delete(nodeId);
     }
   }

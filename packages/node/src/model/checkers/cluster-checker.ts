@@ -100,7 +100,10 @@ export class ClusterChecker {
     voteOf: (term, voter) => this.#votes.voteOf(term, voter),
   };
   readonly #coverage: Coverage;
-  /** Null disables the checks of limits. */
+  /**
+   * The limits on messages and uncommitted entries that nodes must respect. Null skips those
+   * checks.
+   */
   readonly #bounds: Bounds | null;
   /** Size of the largest entry sent so far. */
   #largestEntryBytes = 0;
@@ -126,9 +129,9 @@ export class ClusterChecker {
   }
 
   /**
-   * Creates the checker for a history that branches off here, because some of `disks` were rolled
-   * back to older copies. The new checker inherits only the entries that the nodes on `disks` know
-   * to be committed. It also takes over those nodes' processes.
+   * Creates a new checker for the cluster after some of `disks` were rolled back to older copies.
+   * The new checker inherits only the entries that the nodes with these disks know to be committed.
+   * Running processes whose disks were not replaced move to the new checker.
    */
   fork(disks: ReadonlyMap<NodeId, SimDisk>): ClusterChecker {
     const processes = [...this.#processes.values()].filter(
@@ -168,8 +171,9 @@ export class ClusterChecker {
   }
 
   /**
-   * The latest committed configuration, later ones in any log or on any disk, and those that may
-   * still be in flight.
+   * Every configuration that a node may be using or may still adopt. The latest committed one comes
+   * first. The rest are newer ones that are in a log, on a disk, or possibly in a message in
+   * flight.
    */
   possibleConfigurations(): readonly [Configuration, ...Configuration[]] {
     const latest = this.#committedConfigurationAt(this.ledger.lastIndex);
@@ -230,8 +234,9 @@ export class ClusterChecker {
   }
 
   /**
-   * Records that an operator asked `node` for a membership change. A configuration that the node
-   * appends in this turn is then not checked as an automatic promotion.
+   * Records that an operator asked `node` for a membership change. Without this call, a
+   * configuration that the node appends in this event loop iteration is checked as if it were an
+   * automatic promotion of a learner.
    */
   changeRequested(node: NodeId): void {
     const observed = this.#processes.get(node);
@@ -462,6 +467,10 @@ export class ClusterChecker {
     );
   }
 
+  /**
+   * Checks that each learner that `appended` promotes automatically had caught up. `staging` lists
+   * the learners that await such a promotion.
+   */
   #checkPromoted(
     { node, configurations }: ObservedProcess,
     view: RaftView,

@@ -74,10 +74,10 @@ export class CommittedLedger {
   }
 
   /**
-   * `node` has won the election of `term`, so its log must contain everything committed in earlier
-   * terms. `chainHashAt` returns the hash of that log up to an index. If the node's votes arrived
-   * late, leaders of later terms may already have committed more. `node` need not have those
-   * entries, and can never overwrite them.
+   * Checks that `node`, which has won the election of `term`, has everything committed in earlier
+   * terms. `chainHashAt` returns the hash of its log up to an index. If the votes for `node`
+   * arrived late, leaders of later terms may already have committed more entries. `node` need not
+   * have those entries, and can never overwrite them.
    */
   leaderElected(node: NodeId, term: Term, chainHashAt: (index: LogIndex) => number | null): void {
     const lastRequired = this.#entries.findLast(({ committedInTerm }) => committedInTerm < term);

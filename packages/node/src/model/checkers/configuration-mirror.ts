@@ -14,7 +14,7 @@ export interface IndexedConfiguration {
 export class ConfigurationMirror {
   #configurations: IndexedConfiguration[] = [];
 
-  /** The log has changed from `firstChangedIndex` on. Returns the configurations that were added. */
+  /** Rereads the log from `firstChangedIndex` to its end. Returns the configurations found there. */
   update(
     firstChangedIndex: LogIndex,
     lastIndex: LogIndex,
@@ -47,10 +47,10 @@ export class ConfigurationMirror {
   }
 
   /**
-   * Returns the index of the configuration entry that staged `id`. A staged node is a learner that
-   * will be promoted once it catches up. The search runs backwards from the last configuration
-   * below `index`, in which `id` must be staged. Returns null if `id` was already staged in `base`,
-   * the configuration at the start of this log.
+   * Returns the index of the configuration entry that added `id` to `staging`, the list of learners
+   * that will be promoted once they catch up. The search runs backwards from the last configuration
+   * below `index`, which must have `id` in that list. Returns null if `id` was already listed in
+   * `base`, the configuration at the start of this log.
    */
   stagedAt(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
     let earliestStagedIndex: LogIndex | null = null;

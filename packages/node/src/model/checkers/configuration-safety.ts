@@ -65,8 +65,9 @@ export function checkActiveConfiguration(
 }
 
 /**
- * A server campaigns only if it is a voter in one of `configurations`. These range from the last
- * one that it knows to be committed to the latest one in its log (Diss. §4.2.2).
+ * Checks that a campaigning server is a voter in at least one of `configurations` (Diss. §4.2.2).
+ * The list starts with the last configuration that the server knows to be committed, and ends with
+ * the latest in its log.
  */
 export function checkCampaign(node: NodeId, configurations: readonly Configuration[]): void {
   requireInvariant(

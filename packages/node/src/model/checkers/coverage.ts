@@ -3,14 +3,14 @@
  * each of them, or it has not tested that case. The less obvious names:
  * - `readsBehindWrites`: a read was sent to a node that had not yet committed a finished write.
  * - `bridges`: a partition into two halves, with one node that reaches both.
- * - `snapshotsOverOtherLogs`: a snapshot replaced a conflicting log. With `snapshotsOverChanges`,
+ * - `snapshotsOverOtherLogs`: a snapshot replaced a conflicting log. `snapshotsOverChanges`: the same, and
  * that log held a later membership change.
  * - `changesBehindSnapshots`: the log had a membership change after a new snapshot's index.
  * - `originsMinted`: a cluster committed its unique id.
  * - `answersOutOfTurn`: a session's write was answered while a later one was pending.
  * - `commandsThatAreNone`: an entry with a garbled command was applied.
- * - `snapshotsRotten`, `databasesRotten`: a stored file was corrupted. `snapshotsForged` keeps the
- * checksums valid.
+ * - `snapshotsRotten`, `databasesRotten`: a stored file was corrupted. `snapshotsForged`: the same,
+ * but its checksums are still valid.
  * - `healsUndisturbed`: a node came back without deposing the leader.
  * - `deafLeadersReplaced`: a leader that could send but not receive was replaced.
  * - `strangersRefused`, `historiesKeptApart`: a node from outside the cluster was kept out.
@@ -205,7 +205,10 @@ const ALL_MARKS: readonly CoverageMark[] = [
   ...ETCD_MARKS,
 ];
 
-/** A mark is required only once the event `of` has occurred `atLeast` times. */
+/**
+ * A campaign must reach a rare mark only after enough opportunities. For example, `{ of:
+ * "sqliteRuns", atLeast: 60 }` requires the mark once 60 runs have used SQLite.
+ */
 export interface MarkThreshold {
   readonly of: CoverageMark | "seeds";
   readonly atLeast: number;

@@ -36,8 +36,8 @@ export interface Operation {
 
 interface Version {
   /**
-   * Where in the log the value was written: the entry's index, plus a fraction for a change inside
-   * a batched entry.
+   * The log position at which the value was written. Normally this is the entry's index. The
+   * changes in a batched entry get increasing fractional positions between that index and the next.
    */
   readonly position: number;
   readonly value: string | null;
@@ -69,14 +69,14 @@ export class History {
   /** Entries that contain an invalid command. */
   readonly #invalidIndexes = new Set<LogIndex>();
   /**
-   * The unique changes: puts and deletes whose content only one client sends. Each maps to the
-   * newest session that the client knew to be expired when it first sent the change, or to 0. Here
-   * a session is identified by the log index of the entry that opened it.
+   * Has an entry for each unique change: a put or delete whose content only one client sends. The
+   * value is the last session that this client knew had expired before sending the change, or 0 if
+   * none. A session is identified here by the log index of the entry that opened it.
    */
   readonly #knownExpiredSessionByUniqueChange = new Map<string, LogIndex>();
   /**
    * Changes that were committed after their session had ended, whether as the first attempt or as a
-   * retry. Each maps to the newest such session.
+   * retry. The value is the ended session, or the newest one if there were several.
    */
   readonly #changesAfterExpiry = new Map<string, LogIndex>();
   readonly #onRetryCommitted: () => void;
@@ -146,7 +146,7 @@ export class History {
     else versions.push(version);
   }
 
-  /** `node` has applied a committed entry, with this result. */
+  /** Checks the result that `node` got from applying a committed entry. */
   applied(node: NodeId, entry: LogEntry, result: KvResult): void {
     const isInvalid = result.kind === "invalid";
     requireInvariant(
@@ -305,8 +305,8 @@ export class History {
   }
 
   /**
-   * A client received a reply from the state after `index`. That state must include everything that
-   * was known when the request was sent.
+   * Checks a reply that reflects the log up to `index`. That must be at least `highestSeenIndex`,
+   * the highest index that any client had seen when the request was sent.
    */
   replyReceived(client: string, highestSeenIndex: LogIndex, index: LogIndex): void {
     requireInvariant(

@@ -4,9 +4,13 @@
  * mean:
  * - Replication Belief: a follower really has the entries that the leader's `matchIndex` claims.
  * - Durability Before Promise: a node acknowledges only what is on its disk.
+ * - Storage As Modelled: the data directory behaves like the simulator's model of it.
+ * - Store As Modelled: the key-value store gives the same results as a reference model.
  * - Watches Tell All: a watch delivers every change.
  * - Leases Last: a lease lasts for its TTL, and then expires.
- * - One History: no client moves unawares to a different or restored cluster.
+ * - Permits Limit: a semaphore never has more holders than its limit.
+ * - One History: no client switches to a different or restored cluster without noticing.
+ * - Mirrors Match: a client's local copy of keys equals the store at the copy's revision.
  * - Bounded Windows: data that is in flight or uncommitted stays within its limits.
  * - Sent Once: a large payload is not sent again needlessly.
  * - Rules Of A Step: a node reacts to each input as Raft prescribes.

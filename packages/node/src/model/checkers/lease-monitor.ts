@@ -29,7 +29,10 @@ export class LeaseMonitor {
   #lastRound: Round = { term: 0, round: 0 };
   #lastRoundBeforeStall: Round = { term: 0, round: 0 };
 
-  /** A pause longer than `stallThresholdMs` counts as a stall, which the process can detect. */
+  /**
+   * @param stallThresholdMs A longer pause counts as a stall, and the process is expected to notice
+   * it.
+   */
   constructor(node: NodeId, stallThresholdMs: number, process: MonitoredProcess) {
     this.#node = node;
     this.#stallThresholdMs = stallThresholdMs;
@@ -73,7 +76,7 @@ export class LeaseMonitor {
   }
 }
 
-/** The indexes of a read that a leader would serve under its lease now. */
+/** The state of a leader that would now serve a read under its lease. */
 export interface LeaseRead {
   readonly readIndex: LogIndex;
   readonly lastApplied: LogIndex;
@@ -105,8 +108,8 @@ export function checkLeaseRead(
 /**
  * Checks that no other node could be elected while `node` uses its lease (Diss. §6.4.1). A quorum
  * must still be refusing to vote right now, whatever the leader's clock shows. `configurations`
- * holds the committed configuration and its successor. A candidate needs a quorum in both, so it is
- * enough that a quorum of either one refuses.
+ * holds the committed configuration and the latest one. A candidate needs a quorum in both, so it
+ * is blocked if a quorum in either configuration refuses to vote.
  */
 export function checkLeaseQuorum(
   node: NodeId,

@@ -12,9 +12,10 @@ export interface LogChange {
 }
 
 /**
- * A checker's copy of one node's in-memory log, with a cumulative hash for each entry. Entries are
- * immutable, so `update` finds changes by comparing references: the log is unchanged up to the last
- * entry that is the same object in both. Only the entries after that are hashed.
+ * A checker's copy of one node's in-memory log. For each entry it keeps a chain hash: a hash of the
+ * whole log up to that entry. Entries are immutable, so `update` finds changes by comparing
+ * references. It looks for the last entry object that the copy and the node's log share, and hashes
+ * only the entries after it.
  */
 export class LogMirror {
   committedHashAt: HashAt;

@@ -13,10 +13,11 @@ interface OpenSession {
 }
 
 /**
- * The expected outcome of an entry in a session.
+ * The expected outcome of a log entry that carries a session's change.
  * - `first`: the change takes effect.
- * - `repeat`: a retry. Its field `of` names the entry at which the change took effect.
- * - `dropped`: the client has already acknowledged this serial number, so its result is gone.
+ * - `repeat`: a retry. The `of` field is the entry at which the change took effect.
+ * - `dropped`: the client has confirmed that it got this change's reply, so the stored result is
+ * gone.
  * - `expired`: the session has ended.
  */
 type ExpectedOutcome =
@@ -25,9 +26,10 @@ type ExpectedOutcome =
   | { readonly kind: "dropped" | "expired" };
 
 /**
- * Checks exactly-once semantics (Diss. §6.3) from the committed log alone. The first copy of a
- * change takes effect. Each later copy gets the same reply, with the position of the first. A
- * change after the end of its session has no effect.
+ * Checks exactly-once semantics (Diss. §6.3) from the committed log alone. Retries can put a change
+ * into the log several times, and only the first entry may take effect. Each duplicate must get the
+ * same reply, which names the first entry's index and term. A change after the end of its session
+ * must have no effect.
  */
 export class SessionLedger {
   readonly #sessions = new Map<number, OpenSession>();
@@ -176,8 +178,8 @@ export class SessionLedger {
 }
 
 /**
- * Whether two results are equal. Refusals are compared by code only, because a session retains
- * nothing else of them.
+ * Whether two results are equal. Refusals are compared by error code only, because a session stores
+ * only the code.
  */
 function isSameResult(one: KvResult, other: KvResult | undefined): boolean {
   if (one.kind === "refusal" && other?.kind === "refusal") {
@@ -194,7 +196,10 @@ function belongsTo(result: KvResult, { index, term }: EntryId): boolean {
   );
 }
 
-/** Whether this is the reply to a retry whose original transaction has since been compacted. */
+/**
+ * Whether this is the error for a retried transaction whose reply cannot be rebuilt, because the
+ * revisions that it read have been compacted.
+ */
 function isRetryAfterCompaction(result: KvResult): boolean {
   return result.kind === "refusal" && result.refusal.outcome === "unknown";
 }

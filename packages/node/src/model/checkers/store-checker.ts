@@ -51,7 +51,10 @@ export class StoreChecker {
   /** The newest compaction revision at which `#checkSnapshot` has run. */
   #compactRevisionAtLastSnapshotCheck = -1;
 
-  /** Records the next committed entry. Returns its changes. */
+  /**
+   * Records the next committed entry, and returns its changes. `takesEffect` is false for a
+   * duplicate write, or a write in an expired session.
+   */
   recordCommitted(
     entry: LogEntry,
     command: DecodedCommand | null,

@@ -3,9 +3,9 @@ import type { RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**
- * The target of a leadership transfer has the leader's whole log on disk (Diss. §3.10). Otherwise
- * the cluster would give up its leader for a server that cannot be elected. `lastIndex` is the last
- * index on the target's disk.
+ * Checks that the target of a leadership transfer has the leader's whole log on disk (Diss. §3.10).
+ * Otherwise the cluster would give up its leader for a server that cannot be elected. `lastIndex`
+ * is the last index on the target's disk.
  */
 export function checkTransferTarget(
   leader: NodeId,
@@ -13,8 +13,9 @@ export function checkTransferTarget(
   { to, lastIndex }: { readonly to: NodeId; readonly lastIndex: LogIndex },
   entryAt: (index: LogIndex) => LogEntry | null,
 ): void {
-  // TimeoutNow without a transfer to `to` comes from a leader that is stepping down because it was
-  // removed from the cluster. Such a leader is allowed to pick a successor that is behind.
+  // A leader that was removed from the cluster also sends TimeoutNow as it steps down, without
+  // starting a transfer. Skip that case: such a leader is allowed to pick a successor that is
+  // behind.
   if (view.transferTarget !== to) return;
   // The target may lack the last entry if that is a configuration: the leader may have appended it,
   // to finish a joint change, just after sending TimeoutNow.

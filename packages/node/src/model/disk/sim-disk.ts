@@ -39,8 +39,8 @@ export class SimDisk {
   #chainHashes: number[] = [EMPTY_CHAIN];
   #hardState: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
   /**
-   * Where the log ended before damage truncated it, or null. The node votes only for candidates
-   * whose logs reach that point.
+   * The entry at which the log ended before damage truncated it, or null. The node votes only for
+   * candidates whose logs reach that entry.
    */
   #voteFloor: EntryId | null = null;
   #hasLostEntries = false;

@@ -124,7 +124,10 @@ export class ClusterServer {
     return this.#process.machine;
   }
 
-  /** The state machine's position. The core is ahead of it while a snapshot is being restored. */
+  /**
+   * The last index that the state machine has applied. While a snapshot is being restored, the Raft
+   * core already reports a higher index.
+   */
   get lastApplied(): LogIndex {
     return this.#process.lastApplied;
   }
@@ -165,7 +168,10 @@ export class ClusterServer {
     return result;
   }
 
-  /** Completes the oldest write of this kind. By default, files come before batches. */
+  /**
+   * Completes the oldest pending write of `kind`. Without `kind`, it picks a snapshot file if one
+   * is pending, and otherwise the log batch.
+   */
   finishWrite(kind: WriteKind = this.isWriting("file") ? "file" : "batch"): void {
     this.#completeWrite(this.#runningProcess, kind);
     this.#drainOutput();

@@ -52,8 +52,8 @@ const DEFAULT_RAFT_CONFIG: Omit<RaftConfig, "nodeId"> = {
 };
 
 /**
- * A Raft core picks the id of its first read request at random, below this bound. When the default
- * random source is called with this bound, it returns a different id for each server.
+ * A Raft core picks the id of its first read request at random, below this bound. The default
+ * random source recognizes that call by the bound, and gives each server a different id.
  */
 const READ_ID_RANGE = 2 ** 48;
 

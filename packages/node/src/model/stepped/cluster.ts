@@ -181,8 +181,8 @@ export class Cluster implements ServerObserver {
   }
 
   /**
-   * Delivers a message. It need not be the oldest in `inFlight`, or be there at all, so a test can
-   * reorder and duplicate messages.
+   * Delivers any message, even one that is not next in `inFlight` or was already delivered. A test
+   * can thus reorder and duplicate messages.
    */
   deliver(envelope: InFlightMessage): void {
     const at = this.inFlight.indexOf(envelope);
@@ -248,7 +248,10 @@ export class Cluster implements ServerObserver {
     assert.ok(this.campaign(id), `${id} was not elected`);
   }
 
-  /** Log Matching: logs that agree in one entry agree in all before it (Figure 3). */
+  /**
+   * Checks Raft's Log Matching property (Figure 3). If two logs have an entry with the same index
+   * and term, they must be identical up to that entry.
+   */
   checkLogMatching(): void {
     for (const [at, one] of this.ids.entries()) {
       for (const other of this.ids.slice(at + 1)) this.#checkLogsMatch(one, other);

@@ -15,7 +15,8 @@ export class WithoutCommitRule extends RaftCore {
 
 /**
  * Advances a leader's commit index to the highest index that a majority has, without checking that
- * entry's term. It does so by exporting the core's state (`image`), editing it and loading it back.
+ * entry's term. It exports the core's state with `image()`, changes the commit index among the
+ * simple fields (`plain`), and loads the state back.
  */
 export function commitByCounting(core: RaftCore): void {
   const { role, configuration, peers, durableIndex } = core.view();

@@ -3,7 +3,10 @@ import type { KeyRange, LeaseId, LogIndex } from "@quorate/wire";
 /** A string with one character per byte, so that string comparison matches byte order. */
 export type ByteText = string;
 
-/** A version of a key. In a deletion, all but `key` and `modRevision` are 0, null or empty. */
+/**
+ * One version of a key. A deletion is a tombstone record, in which every field except `key` and
+ * `modRevision` is 0, null or empty.
+ */
 export interface ModelRecord {
   readonly key: ByteText;
   readonly value: ByteText;

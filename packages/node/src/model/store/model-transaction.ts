@@ -7,7 +7,7 @@ import { isKeyInRange, toByteText } from "./model-store.ts";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 
-/** A transaction's reply, with the model's records. */
+/** The reply that the reference model of the store gives to a transaction. */
 export interface ModelTransactionAnswer {
   readonly succeeded: boolean;
   readonly responses: readonly (

@@ -37,7 +37,10 @@ export interface ModelState {
   readonly revision: number;
   /** The oldest readable revision; -1 if nothing is compacted. */
   readonly compactRevision: number;
-  /** Null if the entry was not a change that took effect. */
+  /**
+   * The outcome of the entry's command. Null if there was no command for the store, or the command
+   * was skipped, for example as a duplicate.
+   */
   readonly outcome: ModelOutcome | null;
 }
 
@@ -49,11 +52,16 @@ export class StoreModel {
   readonly #store = new ModelStore();
   readonly #leases = new Map<LeaseId, ModelLease>();
   /**
-   * The state after each log entry, by index. If an entry holds a batch of changes, the states
-   * after the individual changes have fractional keys, between that index and the next.
+   * The state after each log entry, keyed by log index. An entry may hold a batch of changes. The
+   * state after each of those changes is then kept under a fractional index: for entry 7, between 7
+   * and 8.
    */
   readonly #states = new Map<number, ModelState>();
   #lastIndex = 0;
+  /**
+   * The version of the store's data format. An `upgrade` command raises it, which enables newer
+   * features.
+   */
   #storeLevel = 1;
   #clusterTimeMs = 0;
   #compactRevision = -1;
@@ -152,8 +160,7 @@ export class StoreModel {
       command === null || command.kind === "invalid"
         ? null
         : this.#applyCommand(entry, command, takesEffect);
-    // The store level is the data format version. At level 1, as in release 0.1, the store keeps
-    // only the latest values.
+    // At store level 1, as in release 0.1, the store keeps only the latest values.
     if (this.#storeLevel === 1 && this.revision > revision) this.#compactRevision = this.revision;
     const { revision: revisionAfter } = this.#store;
     this.#states.set(entry.index, {

@@ -216,8 +216,8 @@ function principalOf(identity: Identity | null): Principal | null {
 }
 
 /**
- * Converts an access refusal, which clients treat as final, into the error `behind`. They retry
- * that at another node, which may be more up to date.
+ * Converts an access refusal, which clients treat as final, into the error `behind`. On `behind`, a
+ * client retries at another node, which may be more up to date.
  */
 function toRetryable({ code, message = describeRefusal(code, null) }: Refusal): Refusal {
   return {

@@ -81,10 +81,10 @@ export class AccessRequests {
     done: ReplyCallback,
   ): Refusal | null {
     const { proposer, store, wallMs } = this.#node;
-    // A certificate is normally revoked by deleting its record from the store. But a restored
-    // cluster accepts some certificates without a record, since they may be newer than its backup.
-    // For those, the change is listed twice: the first deletes any record, and the second marks the
-    // serial as revoked.
+    // Revoking a certificate deletes its record from the store. If there is no record, it marks the
+    // serial as revoked instead. A restored cluster accepts some certificates without a record,
+    // since they may be newer than its backup. Revoke such a certificate twice: once to delete any
+    // record, and once more to mark the serial.
     const changes = requested.flatMap((one): AccessChange[] =>
       one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
         ? [one, one]
@@ -102,8 +102,8 @@ export class AccessRequests {
 
   /**
    * Returns why this node cannot propose the changes now, or null. Access control needs a recent
-   * store level (data format version). `hold.expectedLevel` is the level that the cluster is
-   * expected to upgrade to.
+   * store level (data format version). `upgradeHold.expectedLevel` is the level to which the
+   * cluster will upgrade by itself, without an operator.
    */
   #checkCanChange(changes: readonly AccessChange[]): Refusal | null {
     const { driver, store, upgradeHold, disk } = this.#node;

@@ -76,9 +76,11 @@ export class Audit {
   }
 
   /**
-   * Reports a request that this node is about to serve, if it is administrative. Some request types
-   * have the `audit` mode `folded`, which means that their events are rate-limited, because
-   * programs repeat them routinely. These types are reported even if they are not administrative.
+   * Reports a request that this node is about to serve. What happens depends on the `audit` mode of
+   * the request's type:
+   * - `ifAdministrative`: it is reported only if it needs an administrative permission.
+   * - `folded`: it is reported whatever permission it needs, but with a rate limit, because
+   * programs repeat it routinely.
    */
   reportAccepted(request: ClientRequest, caller: Caller): void {
     const { permission } = CLIENT_REQUESTS[request.type];
@@ -113,7 +115,7 @@ export class Audit {
     });
   }
 
-  /** A password was accepted, or a connection has presented a user's or the admin's certificate. */
+  /** Reports a successful login, by password or by the certificate of a user or the admin. */
   reportLogin(caller: Caller): void {
     const { principal } = caller;
     const credential = principal?.kind === "user" ? principal.credential : null;
@@ -128,8 +130,8 @@ export class Audit {
   }
 
   /**
-   * Pass null for a user that does not exist. Its name must not be logged, because it may be a
-   * password typed in the wrong place.
+   * Reports a failed login. Pass null as `user` if no such user exists. An unknown name must not be
+   * logged, because it may be a password typed in the wrong place.
    */
   reportFailedLogin(user: string | null, { address }: Caller, { code }: Refusal): void {
     const whom = user === null ? "an unknown user" : `user ${user}`;

@@ -123,9 +123,9 @@ export class Passwords {
       reject: () => this.#clock.soon(() => done(HASH_QUEUE_FULL)),
       run: (releaseQueue) => {
         const deliverResult = (result: Result | Refusal): void => {
-          // Call `done` from a clock callback, in case it throws. Inside this promise handler, an
-          // exception would become an unhandled rejection. In a node that is embedded in an
-          // application, the clock instead catches it and halts just the node.
+          // Call `done` from a clock callback, because it may throw. Inside this promise handler,
+          // an exception would become an unhandled rejection. An embedded node's clock catches
+          // exceptions from its callbacks, and halts only the node instead of the host program.
           this.#clock.soon(() => done(result));
           releaseQueue();
         };

@@ -44,9 +44,9 @@ export class PermissionCheck {
   }
 
   /**
-   * Forgets the last catch-up, so that the next refusal can trigger a new catch-up. A catch-up is
-   * only sure to cover the permissions that were granted before it began. So call this before
-   * authorizing a request that may have arrived after that moment.
+   * Forgets the last catch-up, so that the next refusal can trigger another. Call this before
+   * authorizing a request that may have arrived after the last catch-up began. Such a request may
+   * rely on a newer permission, which that catch-up missed.
    */
   reset(): void {
     this.#didCatchUpSucceed = null;

@@ -42,9 +42,9 @@ const ROLES_BY_PERMISSION: Readonly<Record<RolePermission, readonly BuiltInRole[
   backup: ["backup"],
   root: ["root"],
   node: ["root"],
-  // A request for keys is normally checked against the user's permissions on those keys. Each
-  // request type declares those keys with an `action` in request-traits.ts. If it has no `action`,
-  // only root may send it.
+  // Only a fallback. A request that reads or writes keys normally declares them in its `action`
+  // (request-traits.ts), and is checked against the user's permissions on those keys. A request
+  // type without an `action` requires root.
   keys: ["root"],
 };
 
@@ -57,8 +57,9 @@ export const PASSWORD_NEEDS_TLS: Refusal = {
 };
 
 /**
- * Decides whether a caller may make a request, by the state that this node has applied. Commands
- * are checked again when they are applied, and reads when the store is read.
+ * Decides whether a caller may make a request, using the users and roles in this node's applied
+ * state. Permissions are checked again later: when a command is applied, or when a read is
+ * executed.
  */
 export class Policy {
   /** The commit index that the node recovered at startup. Entries up to it are replayed. */
@@ -116,10 +117,11 @@ export class Policy {
     if (caller.principal?.kind === "user" && lastApplied < this.startupCommitIndex) {
       return USERS_NOT_LOADED_REFUSAL;
     }
-    // After a restore from a backup, a certificate's validity can depend on its issue time. Log
-    // entries do not carry that time, so this check cannot be repeated when the command is applied.
-    // It must therefore run on up-to-date state. A new leader may not have applied all committed
-    // entries yet, so it asks callers with such a certificate to retry.
+    // A new leader may not have applied all committed entries, so its user data may be stale.
+    // Usually that is safe, because a command is authorized again when it is applied. But after a
+    // restore from a backup, a certificate's validity can depend on its issue time, which log
+    // entries do not carry. That time can only be checked here, so callers whose certificate has an
+    // issue time are asked to retry.
     const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
     if (isNewLeader && certificateIssueTimeOf(caller.principal) !== undefined) {
       return { code: "notReady" };
@@ -135,6 +137,10 @@ export class Policy {
     return { ...denied(`user ${user} does not have the role ${roles[0]}`), user };
   }
 
+  /**
+   * Only members may forward requests. `node` names a node that calls on its own behalf, and `via`
+   * names a node that forwards for a client.
+   */
   #checkMayForward({ node, via }: Caller): Refusal | null {
     const name = node ?? via;
     if (name !== null && this.#isMember(name)) return null;

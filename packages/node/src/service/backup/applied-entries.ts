@@ -22,10 +22,10 @@ import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
 /**
- * Entries are added to a ReadEntries reply until it reaches this size. The size matches the number
- * of bytes that one client connection may have in flight as writes. A reader, such as the archiver,
- * sends only one request at a time, so with smaller replies it would fall behind a client that
- * writes large values.
+ * Entries are added to a ReadEntries reply until it reaches this size. One client connection may
+ * have the same number of bytes of writes in flight. A reader of the log, such as the archiver,
+ * sends only one request at a time. With smaller replies, it would fall behind a client that writes
+ * large values.
  */
 const REPLY_TARGET_BYTES = 4 * 1024 * 1024;
 /**
@@ -56,8 +56,9 @@ export function hasBacklog(source: EntrySource, { after }: ReadEntriesRequest): 
 }
 
 /**
- * Serves ReadEntries. Unless {@link hasBacklog} is true, call it after a read barrier, or a lagging
- * node would wrongly report that the reader's log has diverged from its own.
+ * Serves ReadEntries. The caller must first wait for a read barrier, unless {@link hasBacklog} is
+ * true. Without the barrier, a lagging node would wrongly report that the reader's log has
+ * diverged.
  */
 export function readAppliedEntries(
   source: EntrySource,
@@ -91,10 +92,10 @@ export function readAppliedEntries(
 }
 
 /**
- * Re-encodes guarded (conditional) writes in the form that older releases know. When versions 0.3
- * and 0.4 replay an archived log, they do not stop at the entry that upgrades the store to a newer
- * format. They would go on, silently skip the writes in the newer encoding, and restore a wrong
- * state.
+ * Re-encodes guarded writes as general transactions. A guarded write is a compact encoding of a
+ * conditional write, which releases 0.3 and 0.4 do not know. When those releases replay an archived
+ * log, they do not stop at the entry that upgrades the store's format. They would silently skip the
+ * guarded writes that follow, and restore a wrong state.
  */
 function withLegacyWriteEncoding(entry: LogEntry): LogEntry {
   const data = entry.kind === "command" ? withoutGuardedWrites(entry.data) : entry.data;
@@ -157,9 +158,9 @@ function hasDiverged({ driver, store }: EntrySource, after: LineagePosition): bo
 }
 
 /**
- * Whether the reader's position lies outside this store's history. An epoch is one leader's period
- * in that history. The position has diverged if its epoch is not in `epochs`, or if its revision is
- * higher than the revision at which that epoch ended in this store.
+ * Whether the reader's position lies outside this store's history. That history is divided into
+ * epochs, each written under one leader. The position has diverged if its epoch is not in `epochs`,
+ * or if its revision is beyond the end of that epoch.
  */
 function divergesFromEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
   const { epochNumber, epochId, revision } = position;

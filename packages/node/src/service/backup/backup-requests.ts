@@ -28,9 +28,9 @@ const IDLE_TIMEOUT_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
 const REMEMBERED_BACKUPS_MAX = 64;
 /**
- * An open backup keeps old values from being freed, and is dropped once they exceed this size. The
- * setting `history-bytes` replaces this default. For a large backup, the limit rises to half of the
- * backup's own size.
+ * The default limit on the old values that an open backup may keep in memory. A backup that exceeds
+ * the limit is aborted. The setting `history-bytes` overrides this default. For a large backup, the
+ * limit rises to half of the backup's size.
  */
 const DEFAULT_HISTORY_LIMIT_BYTES = 64 * 1024 * 1024;
 const MIN_HISTORY_LIMIT_BYTES = 1024 * 1024;
@@ -48,8 +48,9 @@ interface StreamState {
   readonly stream: BackupStream;
   /** Tracks this backup's use of the node's memory budget. */
   readonly account: Account;
-  /** The store's sizes when the backup began. */
+  /** The cumulative size of the store's overwritten and deleted values when the backup began. */
   readonly supersededBytes: number;
+  /** The position just past the store's newest change when the backup began. */
   readonly changesEndAtStart: number;
   readonly usedBytes: number;
   /** The retained history that `account` has been charged for. */
@@ -353,9 +354,9 @@ export class BackupRequests {
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes =
       historyBytes < NO_HISTORY_LIMIT ? historyBytes : DEFAULT_HISTORY_LIMIT_BYTES;
-    // `supersededBytes` counts only values that were replaced since the backup began. The backup
-    // also keeps older history from being freed to make room for new keys, which can push the store
-    // over its quota. Measure that excess too.
+    // So far, only values replaced since the backup began are counted. But an open backup also
+    // stops the store from freeing older history, so new keys can push the store over its quota.
+    // Measure that excess too.
     const overQuotaBytes =
       store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
     const retainedBytes = Math.max(supersededBytes, overQuotaBytes);

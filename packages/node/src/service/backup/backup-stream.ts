@@ -15,8 +15,8 @@ import { assert } from "../../raft/index.ts";
 const CHUNK_BYTES = 128 * 1024;
 
 /**
- * The bytes that each version of a key needs in addition to the key and value. Exact for a
- * snapshot, and approximate for memory.
+ * The bytes that each version of a key needs in addition to the key and value. This is the exact
+ * overhead in a snapshot file, and an estimate of the overhead in memory.
  */
 export const VERSION_OVERHEAD_BYTES: number = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 
@@ -31,7 +31,10 @@ const BUFFERS_BYTES = 4 * 1024 * 1024;
  */
 const BYTES_PER_LEASE = 384;
 const BYTES_PER_SESSION = 512;
-/** Memory per change, because the verifier counts the changes of each revision. */
+/**
+ * The memory needed per change in the store's history. The verifier uses it to count the changes in
+ * each revision.
+ */
 const BYTES_PER_CHANGE = 8;
 
 /**

@@ -23,8 +23,8 @@ const MEASURE_INTERVAL_MS = 1000;
  */
 const SNAPSHOT_RETRY_MS = 5000;
 /**
- * Limits how often snapshots are taken just for a follower. If the last snapshot took 2 s, the next
- * such snapshot waits 20 s.
+ * Limits how often snapshots are taken just for a follower. The pause before such a snapshot is
+ * this factor times the duration of the last snapshot.
  */
 const FOLLOWER_SNAPSHOT_PAUSE_FACTOR = 10;
 /** An entry's size on disk, without its data. */
@@ -33,7 +33,10 @@ const ENTRY_OVERHEAD_BYTES = 32;
 const UNLIMITED: VolumeSpace = { totalBytes: Infinity, freeBytes: Infinity, transientBytes: 0 };
 
 interface DiskSpaceCallbacks {
-  /** Whether a follower could catch up only from a new snapshot of `bytes`. */
+  /**
+   * Whether some follower can catch up only if this node takes a new snapshot. `bytes` is the
+   * expected size of that snapshot.
+   */
   readonly followerNeedsSnapshot: (bytes: number) => boolean;
   readonly onMeasured: () => void;
 }
@@ -41,7 +44,7 @@ interface DiskSpaceCallbacks {
 /**
  * Reserves disk space for the next snapshot. A node frees space only by compacting its log, and for
  * that it must first write a snapshot. So a node that wrote until its disk was full could never
- * free any (decision 51).
+ * free any (docs/internals/decisions/0051-room-for-the-next-snapshot.md).
  */
 export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   readonly #node: Replica;
@@ -72,8 +75,8 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   /** When the free space last changed by more than a MiB, and to what. */
   #lastFreeSpaceChange = { atMs: 0, freeBytes: 0 };
   /**
-   * Whether a follower that is low on space needs the snapshot in progress, and will get it once
-   * the log is compacted.
+   * Whether the snapshot being taken is meant for a follower that is low on disk space. The
+   * follower is sent the snapshot only once the entries that it lacks have been compacted away.
    */
   #isSnapshotForFollower = false;
 
@@ -238,9 +241,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
       this.#reclaimSpace(volume);
       this.#callbacks.onMeasured();
     };
-    // Run `finish` through `clock.soon`, because it may start a snapshot, which calls the user's
-    // state machine. If that throws in a node embedded in the user's program, the clock catches the
-    // exception.
+    // `finish` may start a snapshot, which calls the user's state machine, and that may throw. So
+    // run it through `clock.soon`. When the node is embedded in a user's program, the clock catches
+    // exceptions from the callbacks that it runs.
     volume.measure((space) => clock.soon(() => finish(space)));
   }
 

@@ -37,8 +37,8 @@ export class LostFileHandler {
   }
 
   /**
-   * Which file is lost, or null. While a file is lost, the node could not restart, so it must
-   * neither exchange Raft messages nor accept writes.
+   * Describes the lost file, or is null if no file is lost. A node with a lost file would be unable
+   * to restart, so it must neither exchange Raft messages nor accept writes.
    */
   get lossDescription(): string | null {
     return this.#lossDescription;
@@ -56,9 +56,9 @@ export class LostFileHandler {
   }
 
   /**
-   * Schedules a new snapshot. It uses a timer even for a delay of 0, because taking a snapshot runs
-   * the user's state machine, which may throw. In an embedded node, the clock catches exceptions
-   * from its timer callbacks.
+   * Schedules a new snapshot. Taking a snapshot calls the application's state machine, which may
+   * throw. A timer is used even for a delay of 0, because an embedded node catches exceptions from
+   * timer callbacks.
    */
   #retakeSnapshotAfter(delayMs: number): void {
     this.#timer = this.#node.clock.after(delayMs, () => {

@@ -5,9 +5,9 @@ import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
 import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
 
 /**
- * A follower with a full disk may be needed for a quorum. The leader then still sends it the
- * missing entries if they total at most this many bytes, so that deletes can commit. This much fits
- * in the follower's preallocated write-ahead log.
+ * The most bytes of missing entries that the leader sends to a follower whose disk is full. The
+ * leader sends them only if it needs that follower for a quorum, so that deletes can still commit
+ * and free space. This many bytes fit in the follower's preallocated write-ahead log.
  */
 const FULL_DISK_BACKLOG_MAX_BYTES = 2 * 1024 * 1024;
 
@@ -100,8 +100,8 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
 
   /**
    * Whether the follower has space for all the entries that it lacks. Sending only some is useless,
-   * because a follower helps to commit only once it has caught up. Those entries would also use up
-   * the disk space that the follower needs to receive a snapshot.
+   * because a follower helps to commit only once it has caught up. It would also waste disk space
+   * that the follower needs to receive a snapshot.
    */
   #hasSpaceForBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
     const { driver } = this.#node;

@@ -4,20 +4,21 @@ import { NO_SLOT } from "../../kv/mvcc/version-table.ts";
 import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 
 const ROW_OVERHEAD_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
-/** The number of changes that one `advance` call counts, which takes a few milliseconds. */
+/** How many key changes one call of `advance` examines. That takes a few milliseconds. */
 const CHANGES_PER_STEP = 32_768;
 
 /**
- * Estimates the size of the next snapshot from the store's totals. The compaction revision is the
- * oldest readable one. If a key was overwritten or deleted exactly at that revision, the totals
- * include its previous value, but a snapshot does not. After a large delete and a compaction, such
- * values are nearly all of the store's size. So this class counts them, and subtracts them.
+ * Estimates the size of the next snapshot from the store's running byte totals.
+ * The totals need one correction. If a key was overwritten or deleted exactly at the oldest
+ * readable revision (`compactRevision`), the store keeps its previous value, but a snapshot omits
+ * it. After a large delete and a compaction, such values are nearly all of the store's size. So
+ * this class adds up their sizes, a batch at a time, and subtracts the sum.
  */
 export class SnapshotSize {
   readonly #store: KvStateMachine;
   /**
-   * The state and revision that the counts belong to. The reference is weak, because a snapshot may
-   * replace the store's state.
+   * The version store and the revision for which the byte counts below were made. The reference is
+   * weak, because installing a snapshot replaces the version store.
    */
   #countedFor: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
   #nextChange = 0;
@@ -50,7 +51,10 @@ export class SnapshotSize {
     return this.#store.isFreeing;
   }
 
-  /** Counts some changes of the oldest revision. Returns whether more remain. */
+  /**
+   * Adds the next batch of the oldest revision's changes to the byte counts. Returns whether more
+   * remain.
+   */
   advance(): boolean {
     const { oldVersions: versions, compactRevision: revision } = this.#store;
     const { changes } = versions;
@@ -78,8 +82,8 @@ export class SnapshotSize {
   }
 
   /**
-   * Returns `countedBytes`, or 0 if the count is outdated. Checks for 0 first, because this runs on
-   * every step, and dereferencing a weak reference is slow.
+   * Returns `countedBytes`, or 0 if the count is outdated. A count of 0 skips that check, because
+   * this method is called very often, and the check dereferences a weak reference, which is slow.
    */
   #zeroIfOutdated(countedBytes: number): number {
     return countedBytes > 0 && this.#areCountsCurrent ? countedBytes : 0;

@@ -17,10 +17,11 @@ import { type ForwardCallback, MemberLink, type MemberRoute } from "./member-lin
 
 const STALE_CHECK_INTERVAL_MS = 100;
 /**
+ * How many consecutive checks must find a link stale before it is closed despite pending requests.
+ * The delay lets a leader that steps down gracefully still reply.
  * A link is a connection on which this node forwards requests to another member. It is stale if
- * that member is disconnected, or was needed as the leader and no longer leads. A stale link with
- * pending requests is closed only after this many consecutive checks, so that a leader that steps
- * down gracefully can still reply.
+ * that member is disconnected, or if the link was opened to reach the leader and that member no
+ * longer leads.
  */
 const STALE_CHECKS_MAX = 3;
 
@@ -71,7 +72,7 @@ export class Forwarder {
     link.send(link.encode(request, context.caller), done);
   }
 
-  /** The caller has disconnected. */
+  /** Closes the links of a caller that has disconnected or no longer needs them. */
   release(context: RequestContext): void {
     for (const { link } of this.#linksByCaller.get(context) ?? []) {
       link.close("the caller has left");
@@ -100,10 +101,10 @@ export class Forwarder {
     const { clusterId, bootId } = identity;
     const memoryAccount = access.openAccount(context.caller, (reason) => link.close(reason));
     const bytes = connectionBytes(security.hasCertificate);
-    // Connection memory has a limit per user and a limit for all users. The link may always exceed
-    // the per-user limit, because the caller's connection is useless without it. Exceeding the
-    // overall limit evicts another connection. Only essential requests may do that, because they
-    // must be served even when memory is short.
+    // Connection memory has a limit per user and an overall limit. The link may always exceed the
+    // per-user limit, because otherwise the caller's requests could not be served. Exceeding the
+    // overall limit evicts another connection. That is allowed only for essential requests, such as
+    // lease renewals, which must be served even when memory is short.
     if (isEssential(request)) {
       memoryAccount.charge("connections", bytes);
     } else {

@@ -41,9 +41,9 @@ export interface MemberLinkOptions {
   readonly route: MemberRoute;
   readonly hello: Hello;
   /**
-   * Receives the identity and recent leadership history of the member's cluster. Clients use these
-   * to detect a restore. Called on connecting and after every change to them, before any reply that
-   * depends on the change.
+   * Receives the cluster's unique id and recent leadership history, as the member reports them.
+   * Clients use this information to detect a restore. Called on connecting, and again whenever the
+   * information changes. The call precedes any reply that depends on the change.
    */
   readonly onHistoryUpdate: (update: HistoryUpdate) => void;
   /** Called once, before the pending requests fail. */
@@ -75,8 +75,9 @@ export interface EncodedRequest {
 }
 
 /**
- * One client connection to another member, opened for one caller. It sends each request at most once
- * and never reconnects: only the caller knows whether a request is safe to repeat.
+ * A connection over which this node forwards one caller's requests to another member. It sends each
+ * request at most once and never reconnects: only the caller knows whether a request is safe to
+ * repeat.
  */
 export class MemberLink {
   readonly route: MemberRoute;
@@ -156,8 +157,8 @@ export class MemberLink {
     const canSkipQueue =
       !connection.isEncrypted || (caller === this.#actingAs && this.#pendingActAsIds.size === 0);
     if (request.type === "LeaseKeepAlive" && canSkipQueue && supports(connection, type)) {
-      // Send the keep-alive ahead of queued frames. On a slow link the lease would otherwise expire
-      // behind the caller's large writes.
+      // Send the keep-alive ahead of queued frames. On a slow link, the lease could otherwise
+      // expire while its keep-alive waits behind the caller's large writes.
       this.#pending.set(linkRequestId, { ...pending, unsentFrame: null });
       connection.sendUrgent({ ...request, requestId: linkRequestId });
     } else {

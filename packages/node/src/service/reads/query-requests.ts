@@ -44,8 +44,8 @@ export class QueryRequests {
   readonly #answerWaiters: QueryWaiters;
   readonly #workCounter = { work: 0 };
   /**
-   * Limits the time spent on queries per event loop iteration. The key-value store has its own
-   * pacer, so that no range read waits behind slow queries.
+   * Limits the time spent on queries per event loop iteration. Key-value reads use a separate
+   * `ReadPacer`, so that they do not wait behind slow queries.
    */
   readonly #pacer: ReadPacer;
   #lastSeenChangeCount = 0;
@@ -59,8 +59,8 @@ export class QueryRequests {
   }
 
   /**
-   * Serves a query. A linearizable query obtains a read index once, on arrival. It needs no new one
-   * after waiting for an answer, because any later state is also at or past that index.
+   * Serves a query. A linearizable query obtains a read index once, on arrival. If the query then
+   * has to wait, that read index stays valid, because the state only gets newer.
    */
   query(request: QueryRequest, done: ReplyCallback, context: RequestContext): void {
     const { store, driver, clock } = this.#node;
@@ -115,8 +115,8 @@ export class QueryRequests {
     const cancelWait = this.#answerWaiters.add(waitMs, {
       connection: context,
       isReady: () => !isUnanswered(this.#evaluate(query)),
-      // `#serve` computes the answer again once the client can accept it. Keeping the answer from
-      // `isReady` would hold all waiters' answers in memory at once.
+      // `isReady` discards the answer, and `#serve` computes it again when the client can receive
+      // it. Otherwise the answers of all waiting queries would be in memory at once.
       done: (isReady) => (isReady ? this.#serve(query) : done(emptyReply)),
     });
     context.onCancel?.(request.requestId, cancelWait);

@@ -5,9 +5,9 @@ import type { ServiceDependencies } from "../member-parts.ts";
 import { TurnQueue } from "../turn-queue.ts";
 
 /**
- * Converts a query's running time into work units. Queries run application code, whose work can
- * only be timed, not counted. One event loop iteration has a budget of `WORK_BUDGET_PER_TURN`
- * units, which 4 ms of queries use up.
+ * Converts a query's running time into work units, the node's measure of CPU cost. Queries run
+ * application code, so their cost can only be measured by timing them. At this rate, 4 ms of
+ * queries use up the budget of one event loop iteration.
  */
 export const QUERY_WORK_PER_MS: number = WORK_BUDGET_PER_TURN / 4;
 
@@ -27,8 +27,8 @@ export class QueryWaiters {
   readonly #checkQueue: TurnQueue;
   readonly #timeouts = new Map<Waiter, Timer>();
   /**
-   * The waiters that were checked against the current state. Every other waiter has exactly one
-   * check queued, no matter how many commands are applied meanwhile.
+   * The waiters that have been checked against the current state. Each waiter outside this set has
+   * exactly one check queued, no matter how many commands are applied meanwhile.
    */
   readonly #checkedWaiters = new Set<Waiter>();
   #probeTimer: Timer | null = null;

@@ -104,7 +104,7 @@ export class ReadRequests {
   /**
    * All linearizable reads of one event loop iteration share a read index. Each arrived before the
    * index was requested, so the index covers every write acknowledged before the read (Diss. §6.4).
-   * A later read never joins an earlier round.
+   * A read that arrives after that request waits for the next read index.
    */
   #awaitReadIndex(done: (outcome: ReadOutcome) => void): void {
     const { progress, clock } = this.#node;

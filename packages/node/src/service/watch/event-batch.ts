@@ -68,8 +68,8 @@ export class EventBatch {
   }
 
   /**
-   * Whether the watcher at `cursor` can share this batch: it is due the same events, and would end
-   * at the same position.
+   * Whether the watcher with the given cursor can share this batch: it needs the same events next,
+   * and its cursor would end up at the same position.
    */
   canShareWith({
     request,
@@ -116,9 +116,9 @@ export class EventBatch {
   }
 
   /**
-   * Whether the change at `position` may join the batch. If a revision is split over several
-   * messages, the last of them includes no later revision, so that the receiver has to buffer only
-   * one revision.
+   * Whether the change at `position` may be added to the batch. A batch that continues a partly
+   * sent revision takes no changes from later revisions. The receiver then has to buffer only one
+   * revision.
    */
   #canAdd(position: number): boolean {
     if (this.events.length >= MESSAGE_EVENTS_MAX || this.#bytes >= MESSAGE_BYTES_MAX) return false;

@@ -4,7 +4,10 @@ import { keyText } from "../../kv/primitives/compare-bytes.ts";
 import type { IdleRangeScan } from "../../kv/mvcc/idle-range-scan.ts";
 import type { WatchCursor } from "./event-batch.ts";
 
-/** An incremental check that a key range had no events in compacted revisions. */
+/**
+ * A scan, run in steps, to prove that a key range was idle: that it had no events in the compacted
+ * revisions.
+ */
 interface Proof {
   readonly id: string;
   readonly scan: IdleRangeScan;
@@ -14,9 +17,9 @@ interface Proof {
 
 /**
  * Proves that a key range had no events in automatically compacted revisions, so that the range's
- * watchers can skip those revisions. Each proof is a scan that runs in steps. Watchers of the same
- * range share a proof. Long proofs run one at a time, because every running proof must also examine
- * every new write.
+ * watchers can skip those revisions. Watchers of the same range share a proof.
+ * Proofs that need more than one step run one at a time. A running proof must also examine each new
+ * write, so running many at once would multiply that work.
  */
 export class IdleProofs {
   readonly #store: KvStateMachine;
@@ -51,8 +54,8 @@ export class IdleProofs {
   }
 
   /**
-   * Runs one step of a proof. If the watcher's own proof has begun but is incomplete, the step goes
-   * to the oldest queued proof. Otherwise it goes to the watcher's own.
+   * Runs one step of a proof, normally the watcher's own. If the watcher's proof has begun but is
+   * incomplete, it waits its turn, and the oldest unfinished proof is advanced instead.
    */
   step(watcher: WatchCursor): void {
     const watcherProof = this.#byWatcher.get(watcher);

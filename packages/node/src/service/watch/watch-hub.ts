@@ -9,16 +9,22 @@ import { FanOutPacer } from "./fan-out-pacer.ts";
 import { IdleProofs } from "./idle-proofs.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
-/** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
+/**
+ * Maximum number of changes queued for a watcher. A watcher that exceeds it loses its queue, and
+ * finds its changes by scanning the store's history instead.
+ */
 const PENDING_PER_WATCHER_MAX = 1024;
 /**
- * Maximum number of queued changes across all watchers, at 8 bytes each. Regardless of this limit,
- * each watcher may queue `PENDING_PER_WATCHER_GUARANTEED` changes, because the node budgets a fixed
- * amount of memory for every watch, which covers them.
+ * Maximum number of queued changes across all watchers, at 8 bytes each. Each watcher may still
+ * queue `PENDING_PER_WATCHER_GUARANTEED` changes regardless of this limit. The fixed amount of
+ * memory that the node budgets for every watch pays for those.
  */
 const PENDING_TOTAL_MAX: number = 1024 * 1024;
 const PENDING_PER_WATCHER_GUARANTEED = 32;
-/** Maximum number of changes that one dispatch queues in total. Further watchers scan instead. */
+/**
+ * Maximum number of changes queued in one dispatch (one pass that hands new changes to their
+ * watchers). Watchers that match a change after that must scan the history instead.
+ */
 const QUEUED_PER_DISPATCH_MAX = 500_000;
 /**
  * The cost of examining one change for a watcher, apart from building its event. Costs are in work
@@ -26,8 +32,8 @@ const QUEUED_PER_DISPATCH_MAX = 500_000;
  */
 const WORK_PER_CHANGE = 4;
 /**
- * Work units for looking up the watchers of a key, not counting the key's bytes. Waking them costs
- * the same again.
+ * Work units for looking up the watchers of a key. The cost doubles if any watcher is woken. A cost
+ * for the key's length is added separately.
  */
 const WORK_PER_LOOKUP = 30;
 /**
@@ -43,22 +49,28 @@ const PROGRESS_INTERVAL_MAX_MS = 10_000;
 const REQUESTED_PROGRESS_INTERVAL_MAX_MS = 2000;
 const PROGRESS_MS_PER_WATCHER = 2;
 /**
- * Changes are retained for one to two of these intervals, so that a compaction does not end a watch
- * whose client keeps up.
+ * The interval of the retention timer. Even compacted changes stay available to watchers for
+ * between one and two intervals, so that a compaction does not end a watch whose client keeps up.
  */
 const RETENTION_INTERVAL_MS = 2500;
 
 /** The destination of a watcher's events: one connection. */
 export interface WatchSink {
-  /** Whether each of its watches gets its own message, as in etcd's API. Otherwise they share one. */
+  /**
+   * Whether each watch on the connection gets its own message, as in etcd's API. Otherwise watches
+   * with the same events share a message.
+   */
   readonly isSentPerWatch?: boolean;
-  /** Signals that the watcher may have a message. The sink pulls it when it has capacity. */
+  /**
+   * Signals that the watcher may have a message. The sink fetches the message with `WatchHub.next`
+   * when the connection has room.
+   */
   ready(watcher: Watcher): void;
   /**
-   * Whether the sink's watchers may skip automatically compacted revisions that had no events for
-   * them. Normally, progress notifications keep an idle client's resume revision ahead of
-   * compaction. etcd's clients do not expect those notifications, so they may resume from a
-   * compacted revision.
+   * Whether the sink's watchers may skip automatically compacted revisions in which their keys did
+   * not change. This is for etcd's clients. A native client gets regular progress notifications, so
+   * even an idle watch resumes from a recent revision. etcd's clients do not expect those
+   * notifications, so an idle watch may resume from a compacted revision.
    */
   readonly skipsCompacted?: boolean;
 }
@@ -100,6 +112,10 @@ export class WatchHub {
   readonly #watchers = new Set<Watcher>();
   readonly #caughtUpWatcherIndex = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
+  /**
+   * Defers work to later event loop iterations (turns) once the current iteration's work budget is
+   * spent.
+   */
   readonly #turnQueue: TurnQueue;
   /** Checks that a watcher's key range had no events in compacted revisions. */
   readonly #idleRangeProofs: IdleProofs;
@@ -138,7 +154,8 @@ export class WatchHub {
   }
 
   /**
-   * Call before the node stops. Sends progress, so that clients resume from the newest revision.
+   * Call before the node stops. Sends progress notifications, so that clients resume from the
+   * newest revision.
    */
   beginStop(): void {
     this.#isStopping = true;
@@ -175,7 +192,8 @@ export class WatchHub {
       sentRevision: start - 1,
       lastSentAtMs: this.#clock.nowMs(),
     };
-    // Without watchers nothing was dispatched, so skip those changes.
+    // This is the first watcher. Nothing is dispatched while there are no watchers, so skip the
+    // changes made during that time.
     if (this.#watchers.size === 0) this.#skipToEnd();
     this.#watchers.add(watcher);
     if (start > revision) this.#markCaughtUp(watcher);
@@ -195,8 +213,8 @@ export class WatchHub {
   }
 
   /**
-   * Call after entries were applied. Dispatches their changes at the end of this loop iteration,
-   * and returns whether such a dispatch is due.
+   * Call after entries were applied. Schedules a dispatch of their changes for the end of this
+   * event loop iteration, if one is needed. Returns whether a dispatch is scheduled.
    */
   onApplied(): boolean {
     // Discard the cached batch: a compaction may have removed the previous values (`prevKv`) that
@@ -336,7 +354,8 @@ export class WatchHub {
     } else {
       pendingPositions.splice(0, batch.changeCount);
       const [nextPending] = pendingPositions;
-      // A watcher that has scanned, or starts later, can be ahead of the dispatch.
+      // The watcher can be past `#dispatchPosition`, if it scanned the history itself or has a
+      // later start revision. Do not move it backwards.
       const watcherPosition =
         this.#dispatchPosition < changes.end ? changes.placeOf(watcher.revision) : 0;
       this.#moveTo(watcher, nextPending ?? Math.max(this.#dispatchPosition, watcherPosition));
@@ -392,8 +411,8 @@ export class WatchHub {
   }
 
   /**
-   * If no new change can match a watcher, marks them all as dispatched and returns true. This saves
-   * scheduling a dispatch.
+   * If none of the new changes can match a watcher, marks those changes as dispatched and returns
+   * true. This saves scheduling a dispatch.
    */
   #skipUnwatched(): boolean {
     const { end } = this.#store.changes;
@@ -473,7 +492,10 @@ export class WatchHub {
     return Math.min(PROGRESS_INTERVAL_MAX_MS, Math.max(PROGRESS_INTERVAL_MIN_MS, scaledMs));
   }
 
-  /** Progress is due immediately if the client could no longer resume from its last revision. */
+  /**
+   * Whether to send the watcher a progress notification. One is due periodically, and at once if
+   * the node is stopping or the revision from which the client would resume has been compacted.
+   */
   #needsProgress({ request, sentRevision, lastSentAtMs }: Watcher, nowMs: number): boolean {
     const { revision, compactRevision } = this.#store;
     // A watch that waits for a future revision is sent nothing before it.

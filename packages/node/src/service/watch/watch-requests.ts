@@ -22,14 +22,14 @@ export interface OpenWatch {
   /** Returns null if there is nothing to send. After a refusal the watch must be closed. */
   next(): WatchEvents | Refusal | null;
   /**
-   * Lets several watches reuse one message. Pass a `message` that another watch's `next` has just
-   * returned. If it is this watch's next message too, this watch moves past it and returns true,
-   * and the caller must deliver it.
+   * Lets several watches reuse one message. `message` must have just come from another watch's
+   * `next`. If this watch would produce the same message, the method skips past it and returns
+   * true. The caller must then deliver `message` for this watch too.
    */
   advanceIfNext(message: WatchEvents): boolean;
   /**
-   * Moves the watch back, so that `next` returns the events from `revision` on again. The caller
-   * must not have delivered any of them.
+   * Moves the watch back, so that `next` repeats the events starting at `revision`. The caller must
+   * not have delivered any of them.
    */
   rewind(revision: number): void;
   /** Whether the watch is behind, current with or ahead of the store's revision. */

@@ -8,9 +8,9 @@ import { GRACE_MAX_MS, Outages } from "./outages.ts";
 /** While there are leases, a working leader proposes a timestamp at least this often. */
 const TIMESTAMP_GAP_MAX_MS = 1250;
 /**
- * A new leader advances the clock by the time since it received its last entry, but by no more than
- * this. The gap can be long if there are no leases, because then no periodic timestamps are
- * proposed.
+ * A new leader advances the cluster clock by the time that has passed since it received its last
+ * log entry. This constant caps that advance. The time can be long if there are no leases, because
+ * leaders then propose no periodic timestamps.
  */
 const IDLE_ADVANCE_MAX_MS = 10_000;
 
@@ -22,13 +22,13 @@ type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
  * monotonic time since it received that command. The command was received after it was stamped, so
  * the new leader's time is never ahead of the previous leader's. Wall clocks, clock skew and leader
  * changes therefore never expire anything early.
- *
- * An outage is a period without commits, in which clients cannot renew their leases. So this clock
- * does not count the outage, and is also set back by a grace period. The store's own time does not
- * go back: all Quorate releases keep the highest timestamp applied so far. The store's time
- * therefore stands still, and nothing expires, until this clock has caught up. If the leader
- * changes meanwhile, the next leader continues from the lowered timestamps in its log. That
- * preserves the rest of the grace period (decision 0039).
+ * An outage is a period without commits, in which clients cannot renew their leases. This clock
+ * stops during an outage. Afterwards it is set back by a grace period, which gives clients time to
+ * renew.
+ * Expiry uses the store's time, which in every Quorate release is the highest timestamp applied so
+ * far. So if this clock is set back by 2 s, the store's time stands still for 2 s, and nothing
+ * expires. If the leader changes meanwhile, the next leader continues from the set-back timestamps
+ * in its log, so the rest of the grace period still applies (decision 0039).
  */
 export class ClusterClock {
   readonly #nowMs: () => number;
@@ -82,9 +82,9 @@ export class ClusterClock {
       before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
     const becameLeader = before.role !== "leader" && after.role === "leader";
     const hasCommitted = after.commitIndex > before.commitIndex;
-    // Record when the log last changed. Skip a new leader's no-op, which has no timestamp. Include
-    // the other entries that a leader appends: if it is re-elected, it will continue the clock from
-    // them.
+    // Record when the log last changed. A new leader's no-op does not count, because it has no
+    // timestamp. A leader's other entries do count, because the leader continues the clock from
+    // their timestamps if it is re-elected.
     if (!isSameLog && !becameLeader) this.#lastEntryReceivedMs = nowMs;
     if (after.role === "leader") {
       if (after.currentTerm !== this.#lastTermAsLeader) {
@@ -133,9 +133,9 @@ export class ClusterClock {
   }
 
   /**
-   * Ends a period without a working leader. Grace periods for short outages are rate-limited.
-   * Followers also count each outage against that limit, because otherwise every leader change
-   * would reset it.
+   * Ends a period without a working leader. There is a limit on how often short outages earn a
+   * grace period. Followers record each outage too, so that this limit still holds when one of them
+   * becomes the leader.
    */
   #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostAtMs === null) return;
@@ -147,9 +147,10 @@ export class ClusterClock {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
     const sinceLastEntryMs = nowMs - this.#lastEntryReceivedMs;
-    // This node may have noticed the leader's loss late: both may have been frozen, or the leader
-    // may have been unable to write. While there are leases, a working leader sends timestamps
-    // regularly. So the time by which the next timestamp is overdue also counts as downtime.
+    // `#leaderLostAtMs` can be later than the real start of the outage. This node may have been
+    // frozen along with the old leader, or that leader may have been unable to write. While there
+    // are leases, a working leader sends timestamps regularly. So the time by which the next
+    // timestamp is overdue also counts as downtime.
     const overdueMs = leaseCount > 0 ? sinceLastEntryMs - TIMESTAMP_GAP_MAX_MS : 0;
     const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostAtMs ?? nowMs));
     this.#lastTermAsLeader = term;
@@ -189,7 +190,10 @@ export class ClusterClock {
     return Math.max(timeMs, clusterTimeMs - graceMaxMs, 1);
   }
 
-  /** The time after an outage that began at `timeMs`. Grace periods do not add up. */
+  /**
+   * The cluster time after an outage that began at cluster time `timeMs`. If an earlier grace
+   * period is still running, the longer of the two applies, not their sum.
+   */
   #timeAfterOutage(timeMs: number, downMs: number): number {
     return Math.min(timeMs, Math.max(timeMs, this.#store.clusterTimeMs) - Outages.graceMs(downMs));
   }
@@ -213,7 +217,7 @@ export function newestStampMs(
   for (let index = lastLogIndex; index >= firstLogIndex; index--) {
     const entry = driver.entryAt(index);
     const command = entry?.kind === "command" ? decodeCommand(entry.data) : null;
-    // Commands in the simplest encoding have no timestamp.
+    // Skip commands that were encoded without a timestamp. Their `clusterTimeMs` is 0.
     if (command !== null && command.kind !== "invalid" && command.clusterTimeMs > 0) {
       return command.clusterTimeMs;
     }

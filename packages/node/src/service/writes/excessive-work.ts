@@ -1,6 +1,7 @@
 /*
- * Refusals of transactions that are too long or too expensive. They depend on the leader's own work
- * estimate or settings, so another leader might accept the same transaction.
+ * Refusals of transactions that are too long or too expensive. Each leader decides this from its
+ * own settings and its own estimate of the work, so another leader might accept the same
+ * transaction.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ClientReply, Transaction, TxnRequest } from "@quorate/wire";
@@ -14,8 +15,8 @@ function nestedTransaction(levels: number): Transaction {
 }
 
 /**
- * A transaction that the store always refuses with `tooManyOperations`, in every data format
- * version and whoever sends it.
+ * A transaction that is nested too deeply. The store always refuses it with `tooManyOperations`,
+ * regardless of the data format version and the sender.
  */
 const TOO_DEEP_TRANSACTION = nestedTransaction(LIMITS.transactionDepth.value + 1);
 
@@ -40,8 +41,8 @@ export function checkTransactionLength(
   const max = supportsLongTransactions ? maxTxnOps : defaultMax;
   const isTooLong = transactionLength(transaction) > max;
   // While the default operation limit applies, also limit how many values the encoded transaction
-  // contains. An older release cannot decode an entry with more, so a member that runs it would
-  // skip the entry.
+  // contains. A member on an older release cannot decode an entry with too many values, and would
+  // skip it.
   if (!isTooLong && (max > defaultMax || countEncodedValues(transaction) < BODY_VALUES_MAX)) {
     return null;
   }
@@ -73,21 +74,22 @@ function describeHowToRaiseLimit(
 }
 
 /**
- * Builds a placeholder: a transaction that always fails, which the leader proposes instead of one
- * that it refuses.
- * The leader cannot simply reply with the refusal. A client with a session takes a refusal to mean
- * that no attempt of that write is ever applied. But another attempt may be in the log already, or
- * may yet reach a leader that accepts it. The placeholder has the write's serial number, so
- * applying it settles the outcome. Either the session records the refusal for all attempts, or it
- * reveals that the write was already applied.
+ * Builds a placeholder: a transaction that always fails, which the leader proposes in place of a
+ * refused transaction.
+ * The leader cannot simply reply with the refusal. To a client with a session, a refusal means that
+ * no attempt of that write will ever be applied. But another attempt may be in the log already, or
+ * may yet reach a leader that accepts it.
+ * The placeholder has the write's serial number, so the session treats it as one more attempt. If
+ * the placeholder is applied first, its failure becomes the result of all attempts. Otherwise its
+ * reply shows that the write was already applied.
  */
 export function placeholderFor(request: TxnRequest): TxnRequest {
   return { ...request, transaction: TOO_DEEP_TRANSACTION };
 }
 
 /**
- * Whether the request looks like a result of {@link placeholderFor}, which must reach the log
- * although it is invalid.
+ * Whether the request looks like a result of {@link placeholderFor}. A placeholder is invalid on
+ * purpose, and must still be appended to the log.
  */
 export function isPlaceholder({ session, transaction }: TxnRequest): boolean {
   const isNested = transaction.success.length === 1 && transaction.success[0]?.kind === "txn";

@@ -7,8 +7,9 @@ import { LOG_RESERVE_BYTES } from "../../driver/snapshot-taker.ts";
 /** A write's size in the log, without its keys and values. */
 const WRITE_OVERHEAD_BYTES = 64;
 /**
- * Once the log's regular growth allowance is used up, writes draw on a reserve. A connection may
- * take only this fraction of the remaining reserve, so the reserve never runs out.
+ * The fraction of the remaining reserve that one connection may take. The reserve is extra log
+ * space for writes that exceed the regular limit of {@link LogAllowance}. Each connection gets only
+ * a fraction of what is left, so the reserve never runs out.
  */
 const RESERVE_SHARE = 1 / 128;
 

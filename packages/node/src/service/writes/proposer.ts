@@ -54,9 +54,9 @@ export class Proposer {
     if (role === "leader") this.beforeCommand(currentTerm);
     const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
-    // An entry may carry a wall-clock time only at a level with the "stamps" feature. An upgrade
-    // command is judged by its target level. That is safe, because an upgrade is proposed only once
-    // every member supports the target level.
+    // An entry may carry a wall-clock timestamp only at a level that has the "stamps" feature. For
+    // an upgrade command, check the level that it upgrades to, not the current one. That is safe,
+    // because an upgrade is proposed only once every member supports the new level.
     const includesWallTime = hasFeature(
       command.kind === "upgrade" ? command : this.#store,
       "stamps",

@@ -50,10 +50,11 @@ export class StoreQuota {
 
   /**
    * Limits the replies that sessions store until their clients acknowledge them. Each session may
-   * always store `GUARANTEED_REPLIES_PER_SESSION`. Any beyond that are "extra" replies, which share
-   * one limit. A session's replies are counted from the serial numbers in the request, because the
-   * stored session does not show the writes in flight. A client is never stuck: its oldest write is
-   * always allowed, and each reply that it acknowledges makes room for another write.
+   * always store `GUARANTEED_REPLIES_PER_SESSION` replies. Any beyond that are "extra", and all
+   * sessions share one limit on those.
+   * A session's count is taken from the request, as `serial - ackedBelow`, because the store does
+   * not know about writes in flight. A client is never stuck: its oldest write is always allowed,
+   * and each reply that it acknowledges makes room for another write.
    */
   #checkReplies(request: WriteRequest): Refusal | null {
     const { extraReplies: maxExtraReplies } = this.#countLimits;

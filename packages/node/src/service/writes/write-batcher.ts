@@ -15,7 +15,8 @@ import type { Refusal } from "../refusal.ts";
  */
 interface BatchHandlers<Waiter> {
   /**
-   * Checked when the batch is proposed: the disk may have filled since its writes were admitted.
+   * Returns a refusal if the disk is too full for writes. It is called just before a batch is
+   * proposed, because the disk may have filled up while the writes waited.
    */
   readonly checkDisk: () => Refusal | null;
   readonly refuse: (waiter: Waiter, refusal: Refusal) => void;
@@ -29,9 +30,9 @@ const BATCH_MAX_BYTES: number = 64 * 1024;
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * The size charged to a batch for each comparison and operation in a transaction, besides the key
- * and value. It is deliberately far more than the encoded size, to limit a batch to as many of
- * these steps as one large transaction has. More steps would block the event loop for too long:
+ * The size charged to a batch for each step (comparison or operation) of a transaction, besides the
+ * key and value. It is deliberately far more than a step's encoded size, so that a full batch has
+ * no more steps than one large transaction. More steps would block the event loop for too long:
  * each may read a stored value, and a member applies the whole entry without yielding.
  */
 const STEP_OVERHEAD_BYTES = 256;

@@ -67,9 +67,9 @@ type AppliedOutcome = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
 type ReplyCallback = (reply: ClientReply) => void;
 
 /**
- * The data needed to reply to a write. It excludes the request, which references the buffer of its
- * network frame. A buffer that is kept until the reply lives so long that only a full garbage
- * collection frees it.
+ * The data needed to reply to a write. The request is left out, because it references the buffer of
+ * its network frame. If that buffer were kept until the reply, it would reach V8's old generation,
+ * where only a full garbage collection frees it.
  */
 interface PendingWrite {
   readonly reply: ReplyCallback;
@@ -128,15 +128,19 @@ export class WriteRequests {
     );
   }
 
-  /** Proposes the pending batch now, so that it precedes a command that takes another path. */
+  /**
+   * Proposes the pending batch now, so that it enters the log before a later command that is not
+   * batched.
+   */
   flush(): void {
     this.#batcher.propose();
   }
 
   /**
    * Refuses a transaction with too many operations, and returns whether it did. In a session,
-   * retries must get the same answer, even from a leader with another limit. So the leader proposes
-   * a placeholder transaction that always fails, and the session records that failure.
+   * retries must get the same answer, even from a later leader with a different `max-txn-ops`. So
+   * the leader proposes a placeholder transaction that always fails, and the session records that
+   * failure.
    */
   #refuseIfTooManyOps(
     request: TxnRequest,
@@ -232,8 +236,8 @@ export class WriteRequests {
       };
     }
     if (type === "Apply" && request.session !== undefined && driver.live.role === "leader") {
-      // Without this feature, members would ignore the session, although the sender relies on it
-      // for deduplication.
+      // Without the feature `commandSessions`, members would ignore the session, although the
+      // sender relies on it for deduplication.
       return hasFeature(store, "commandSessions") ? null : { code: "notUpgraded" };
     }
     if (
@@ -345,8 +349,8 @@ function sessionOf(request: WriteRequest): SessionOperation | null {
 }
 
 /**
- * The outcome is `unknown`, because `notApplied` would invite a retry, which would apply the
- * command twice.
+ * The error for a command that was applied, but whose reply is malformed. Its outcome is `unknown`:
+ * after `notApplied` the client might retry, and the command would be applied twice.
  */
 const MALFORMED_REPLY_REFUSAL: Refusal = {
   code: "invalid",

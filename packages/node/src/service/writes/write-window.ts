@@ -21,8 +21,8 @@ const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
  */
 const TARGET_COMMIT_LATENCY_MS = 500;
 /**
- * While a snapshot is being written, the log may grow only in step with the snapshot's progress.
- * Writes that this limit holds back are tried again at this interval.
+ * While a snapshot is being written, the log may grow only in step with the snapshot's progress. A
+ * write that would grow the log too far stays queued, and is tried again at this interval.
  */
 const SNAPSHOT_PROGRESS_POLL_MS = 5;
 /**
@@ -162,7 +162,8 @@ export class WriteWindow {
     if (tookMs > 2 * TARGET_COMMIT_LATENCY_MS) {
       this.#windowBytes = Math.max(WINDOW_MIN_BYTES, this.#windowBytes / 2);
     } else if (tookMs < TARGET_COMMIT_LATENCY_MS && this.#isWindowFull) {
-      // Grow only a full window: otherwise fast commits do not show that the link can carry more.
+      // Grow the window only when it is full. If it has room to spare, a fast commit does not show
+      // that the link can carry more.
       this.#windowBytes = Math.min(WINDOW_MAX_BYTES, this.#windowBytes + sizeBytes);
     }
   }

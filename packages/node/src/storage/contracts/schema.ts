@@ -6,15 +6,18 @@ export const FORMAT_FIRST_RELEASE = 2;
 
 /**
  * The highest directory format that this release opens. Formats 3 to 11 have the same tables as
- * format 2. They only signal that the log may contain newer commands, so that an earlier release
- * refuses the directory instead of skipping those commands. They correspond to versions 2 to 10 of
- * the store's command set.
+ * format 2. Format N only signals that the log may use version N - 1 of the store's command set. An
+ * earlier release then refuses the directory, instead of skipping commands that it does not know.
  */
 export const FORMAT_NEWEST = 11;
 
 export const DATABASE_FILE = "raft.db";
 
-/** Marks a temporary file: an unfinished database, or a leftover link to a finished one. */
+/**
+ * Part of the temporary name under which a new database is written. When complete, the database is
+ * hard-linked to its final name. So a file with this suffix is either unfinished or a leftover
+ * link.
+ */
 export const UNFINISHED_SUFFIX = ".bootstrap-";
 
 /** The folder for snapshot files, next to the database. */
@@ -69,8 +72,8 @@ CREATE TABLE members (
 
 /**
  * Tables that format 2 added or recreated. If a damaged log had to be truncated, the `voteFloor`
- * columns record where it ended before. The node then votes only for candidates whose logs reach
- * that point.
+ * columns record the index and term of its last entry before the truncation. The node then votes
+ * only for candidates whose logs reach that entry.
  */
 export const FORMAT_2_TABLES = `
 CREATE TABLE meta (

@@ -97,9 +97,9 @@ export interface DirectoryContents {
   /** The index and term of the entry that precedes the first one in the log. */
   readonly beforeFirst: EntryId;
   /**
-   * Set after a damaged log was truncated. It is an upper bound on the index and term of the last
-   * entry before the truncation. The node may have acknowledged the lost entries, so it votes only
-   * for candidates whose logs are at least as up to date as this bound.
+   * Set after a damaged log was truncated: an upper bound on the index and term at which the log
+   * used to end. The node may have acknowledged the lost entries, so it votes only for candidates
+   * whose logs are at least as up to date as this bound.
    */
   readonly voteFloor: EntryId | null;
   /** Describes the damage that was found and truncated at startup, or null if there was none. */
@@ -108,6 +108,7 @@ export interface DirectoryContents {
 
 /** A file was deleted, replaced or overwritten while it was open. */
 export interface FileLoss {
+  /** Describes what happened to the file. */
   readonly what: string;
   /**
    * Whether it is safe to close the database. False if the file was overwritten in place: on close,

@@ -63,6 +63,7 @@ export type StoredWaitingRecord = WaitingRecord &
  */
 export class BlankDirectory implements WaitingDirectory {
   readonly record: WaitingRecord | null;
+  /** The staging area for a backup that is being restored into this directory. */
   readonly stage: StagedRestore;
   readonly #options: BlankDirectoryOptions;
   readonly #database: Database;
@@ -118,9 +119,9 @@ export class BlankDirectory implements WaitingDirectory {
   }
 
   /**
-   * Whether a volume has been mounted over the directory, in which case the node starts again on
-   * that volume. A member's files that are merely copied into the directory deliberately do not
-   * count, because the copy may be incomplete.
+   * Whether a volume has been mounted over the directory. If so, the node restarts with that
+   * volume's data. Copying a member's files into the directory deliberately causes no such restart,
+   * because the copy may be incomplete.
    */
   isCovered(): boolean {
     return this.#guard.isCovered();
@@ -175,9 +176,10 @@ export class BlankDirectory implements WaitingDirectory {
 
 /**
  * Finishes the creation of a member's directory by deleting `waiting.db`. Call it before the member
- * takes part in Raft. Otherwise, if `raft.db` were lost later, the node could use `waiting.db` to
- * create an empty log under the same directory id. Its peers would not notice the loss, and it
- * could vote twice in a term.
+ * takes part in Raft.
+ * `waiting.db` contains the unique id by which peers recognize this directory. If the file remained
+ * and `raft.db` were lost, the node could create an empty log under the same id. Its peers would
+ * not notice the loss, and the node could vote twice in a term.
  * @throws StorageError `io`.
  */
 export function removeWaitingRecord(directory: string): void {
@@ -223,8 +225,9 @@ function readRecord(database: Database, options: BlankDirectoryOptions): Waiting
   if (stored === null) return null;
   const { clusterId, nodeId, ...record } = stored;
   if (clusterId === options.clusterId && nodeId === options.nodeId) return record;
-  // The configured name or cluster id has changed. That is allowed until `quorate init` has
-  // reserved the node for a new cluster: the old record is simply ignored.
+  // The configured name or cluster id differs from the stored record. Normally that is allowed, and
+  // the record is ignored. It is an error once `quorate init` has reserved the node for a new
+  // cluster.
   if (record.reservations.length === 0) return null;
   throw new StorageError({
     code: "otherNode",

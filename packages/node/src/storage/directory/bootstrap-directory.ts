@@ -60,10 +60,9 @@ export interface BootstrapOptions {
 
 /**
  * Initializes a data directory for one node of a new cluster, with term 0, an empty log, the
- * members of `configuration` and a new incarnation. Everything is durable on return. After a crash
- * midway, the directory counts as empty. This blocks the thread for a few syncs, so call it before
- * serving.
- *
+ * members of `configuration` and a new directory id (`incarnation`). Everything is durable on
+ * return. After a crash midway, the directory counts as empty. This blocks the thread for a few
+ * syncs, so call it before serving.
  * @throws StorageError `alreadyBootstrapped`, `notEmpty`, `full` or `io`.
  */
 export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity {

@@ -84,8 +84,8 @@ export class DirectoryLock {
   }
 
   /**
-   * Removes the socket. Call this before unlocking the database. Afterwards, another process may
-   * have created its own socket at the same path.
+   * Removes the socket. Call this before unlocking the database, because once the database is
+   * unlocked, another process may create its own socket at the same path.
    */
   async release(): Promise<void> {
     for (const socket of this.#connections) socket.destroy();
@@ -94,8 +94,9 @@ export class DirectoryLock {
 }
 
 /**
- * The path is `lock` in the directory. If that is too long for a socket, it is a name in the
- * runtime directory, derived from a hash of the directory's path.
+ * The path of the lock socket: normally the file `lock` in `directory`. If that path is too long
+ * for a socket, the socket goes in the runtime or temporary directory, named by a hash of
+ * `directory`.
  */
 function lockSocketPath(directory: string): string {
   const realDirectory = fs.realpathSync(directory);

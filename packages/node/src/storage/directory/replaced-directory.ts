@@ -7,10 +7,9 @@ import { syncFolder } from "@quorate/wire/files";
 import { fromSystemError, StorageError } from "../failures/storage-error.ts";
 
 /**
- * Records that a restored or recovered cluster has superseded the directory's cluster. The file's
- * existence is the record, so a write that is cut short still counts. `details` are only for the
- * operator.
- *
+ * Writes a marker file, which records that a restored or recovered cluster has replaced the
+ * directory's cluster. Only the file's existence matters, so a partly written file still counts.
+ * `details` are only for the operator.
  * @throws StorageError `full` or `io`.
  */
 export function markReplaced(directory: string, details: object): void {
@@ -23,7 +22,7 @@ export function markReplaced(directory: string, details: object): void {
   }
 }
 
-/** Whether a restored or recovered cluster is known to have superseded the directory's cluster. */
+/** Whether a restored or recovered cluster is known to have replaced the directory's cluster. */
 export function isReplaced(directory: string): boolean {
   return fs.existsSync(join(directory, REPLACED_FILE));
 }
@@ -46,7 +45,7 @@ export function contradictedError(directory: string, evidence: string): StorageE
 }
 
 /**
- * The error with which a node refuses to run on data that a restore or recovery has superseded. The
+ * The error with which a node refuses to run on data that a restore or recovery has replaced. The
  * advice on rejoining depends on the node's `autoJoin` setting.
  */
 export function replacedError(directory: string, autoJoin: boolean): StorageError {

@@ -31,9 +31,9 @@ export interface Seal {
    */
   readonly flags: SecurityFlags;
   /**
-   * Records that an upgrade is on hold until `quorate finish-upgrade`. That state is stored as rows
-   * of the `peers` table, which are copied into the new data directory. Absent from seals that
-   * version 0.2.0 wrote.
+   * The rows of the `peers` table that record that an upgrade is on hold until `quorate
+   * finish-upgrade`. They are copied into the new data directory. Absent from seals written by
+   * version 0.2.0.
    */
   readonly hold?: PeerRows;
 }
@@ -55,6 +55,7 @@ export interface SealStore {
  */
 export interface SealedData {
   readonly seal: Seal;
+  /** Replaces the stored seal with `seal`. */
   reseal(seal: Seal): void;
   /** Cancels the recovery: at its next start, the node is a member of the old cluster again. */
   unseal(): void;

@@ -15,9 +15,9 @@ import { errorCode, fromSystemError } from "../failures/storage-error.ts";
 import type { DirectoryGuard } from "../failures/directory-guard.ts";
 
 /**
- * The staging folder, in which a restore keeps its snapshot until `raft.db` refers to it. The
- * snapshot cannot go straight into the folder `snapshots`: a node that starts with that folder but
- * no `raft.db` would conclude that it has lost data.
+ * The staging folder, in which a restore keeps its snapshot until `raft.db` refers to the snapshot.
+ * The `snapshots` folder cannot be used for this. A node that finds `snapshots` but no `raft.db` at
+ * startup concludes that it has lost data.
  */
 export const RESTORE_FOLDER = "restoring";
 
@@ -37,8 +37,8 @@ const STAGED_FILE_NAME_PATTERN = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
 const FORMAT_VERSION_OFFSET = HEADER_BYTES + 4;
 
 /**
- * The file is synced each time this many bytes have been written. The restore command times out if
- * it sees no progress, and one long sync at the end could trigger that.
+ * The file is synced each time this many bytes have been written. One long sync at the end would
+ * look like a stall, and could make the restore command time out.
  */
 const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
 
@@ -125,9 +125,8 @@ export class StagedRestore implements RestoreStaging {
 }
 
 /**
- * Moves the staged snapshot to where `raft.db` expects it. Call once `raft.db` exists, and again
- * before each start, in case the process died in between.
- *
+ * Moves the staged snapshot to where `raft.db` expects it. Call this after creating `raft.db`. Also
+ * call it before each start, in case the process died after creating `raft.db` but before the move.
  * @throws StorageError `io`.
  */
 export function adoptStagedRestore(directory: string): void {

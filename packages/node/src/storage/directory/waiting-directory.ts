@@ -19,8 +19,8 @@ export interface WaitingRecord {
   /** Six hexadecimal digits, which the node appends to its name if it joins an existing cluster. */
   readonly suffix: string;
   /**
-   * The proposed new clusters in which the node has agreed to be an initial member. The newest
-   * comes first, and each proposal has at most one reservation.
+   * The node's promises to be an initial member of a proposed new cluster, newest first. There is
+   * at most one per proposal.
    */
   readonly reservations: readonly Reservation[];
 }
@@ -33,8 +33,8 @@ export interface InitialState extends EntryId {
 }
 
 /**
- * Keeps the uploaded state of a restore on disk until the node becomes a member of the restored
- * cluster.
+ * Temporary disk storage for the state that is uploaded to this node during a restore. The state
+ * stays staged here until the node becomes a member of the restored cluster.
  */
 export interface RestoreStaging {
   /** The uploaded state that is durably on disk, or null if there is none. */

@@ -18,20 +18,20 @@ export class DirectoryGuard {
   }
 
   /**
-   * Whether another directory now covers (hides) the original one at this path. False if nothing
-   * exists at the path, as happens between two renames.
+   * Whether the path now leads to a different directory. False if nothing exists at the path, as
+   * happens briefly while directories are swapped by renaming.
    */
   isCovered(): boolean {
     return (inodeOf(this.directory) ?? this.#inode) !== this.#inode;
   }
 
-  /** Describes a directory that is no longer at its path, or returns null. */
+  /** Returns a message if the original directory is no longer at its path, and otherwise null. */
   findLoss(): string | null {
     const isInPlace = inodeOf(this.directory) === this.#inode;
     return isInPlace ? null : `${this.directory} was deleted, moved, or hidden by a mount`;
   }
 
-  /** @throws StorageError `io` unless the path leads to the same directory as at first. */
+  /** @throws StorageError `io` unless the path still leads to the original directory. */
   check(): void {
     if (inodeOf(this.directory) !== this.#inode) throw coveredError(this.directory);
   }

@@ -17,7 +17,7 @@ const RETAINED_FREE_BYTES = 4 * 1024 * 1024;
 const SLICE_BYTES = 64 * 1024;
 
 /**
- * A step ignores its deadline until it has deleted this many times the bytes appended since the
+ * A step ignores its deadline until it has deleted this many bytes for each byte appended since the
  * previous step. So compaction keeps up with writes even on a slow disk.
  */
 const MIN_DELETE_TO_APPEND_RATIO = 2;
@@ -118,8 +118,8 @@ export class Compaction {
   }
 
   /**
-   * Finds the next slice of rows to delete: at most `maxCount` rows, and about `SLICE_BYTES`. It
-   * iterates, so that SQLite reads no rows beyond the slice.
+   * Finds the next slice of rows to delete: at most `maxCount` rows, and about `SLICE_BYTES`. The
+   * rows are fetched one at a time, so that SQLite reads none beyond the slice.
    */
   #oldestRows(maxCount: number): RowSlice | null {
     let lastIndex = 0;

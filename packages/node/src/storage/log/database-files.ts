@@ -22,8 +22,9 @@ export class DatabaseFiles {
   readonly #prefixBuffer = new Uint8Array(CHECKSUMMED_PREFIX_BYTES);
   #databaseFingerprint: string;
   /**
-   * The write-ahead log's length and checksum at the last check. Committed frames must not change
-   * until they are checkpointed.
+   * The write-ahead log's frame count and checksum at the last check. SQLite never changes
+   * committed frames before a checkpoint, so a different checksum means that the file was
+   * overwritten.
    */
   #walAtLastCheck: { readonly frames: number; readonly checksum: string | null } | null = null;
 
@@ -56,9 +57,10 @@ export class DatabaseFiles {
   }
 
   /**
-   * Describes a file that was changed in place, as by `cp`, or returns null.
-   *
-   * @param frames The length of the write-ahead log, or 0 if all of it is checkpointed.
+   * Returns a message if the database or its write-ahead log was overwritten in place, as by `cp`.
+   * Otherwise returns null.
+   * @param frames The number of frames in the write-ahead log, or 0 if all of them are
+   * checkpointed.
    */
   describeOverwrittenFile(frames: number): string | null {
     if (this.#fingerprintDatabase() !== this.#databaseFingerprint) {

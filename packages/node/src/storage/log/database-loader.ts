@@ -28,9 +28,10 @@ interface SnapshotRow extends Checksummed {
 }
 
 /**
- * `beforeFirst` is the entry just before the first stored one. The vote floor is set only if damage
- * has truncated the log. It records where the log ended before that, and the node votes only for
- * candidates whose logs reach that point.
+ * The row of the table `log_bounds`.
+ * - `beforeFirstIndex` and `beforeFirstTerm` identify the entry just before the first stored one.
+ * - The vote floor is set only if damage has truncated the log, and records where the log used to
+ * end. The node votes only for candidates whose logs reach that point.
  */
 interface LogBoundsRow extends Checksummed {
   readonly beforeFirstIndex: number;
@@ -75,9 +76,9 @@ export class DatabaseLoader {
   }
 
   /**
-   * Compares the schema with the expected one. SQLite stores the schema in rows, which can be
-   * corrupted like ours, but have no checksum.
-   * @throws StorageError `damaged` if the schema is not that of this format.
+   * Compares the schema with the expected one. SQLite stores the schema in table rows, which can be
+   * corrupted. Unlike Quorate's own rows, they have no checksum.
+   * @throws StorageError `damaged` if the schema differs.
    */
   checkSchema(): void {
     const expected = new SqliteDatabase(":memory:");

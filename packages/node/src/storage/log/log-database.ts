@@ -39,8 +39,8 @@ interface LogBounds {
   /** The entry just before the first one that the log retains. */
   readonly beforeFirst: EntryId;
   /**
-   * Where the log ended before it was damaged, or null. The node refuses its vote to candidates
-   * whose logs are behind this entry.
+   * Null unless the log has lost entries to corruption. In that case, this is where the log used to
+   * end, and the node refuses its vote to candidates whose logs are behind that point.
    */
   readonly voteFloor: EntryId | null;
 }
@@ -69,8 +69,8 @@ export class LogDatabase {
   #lastIndex: LogIndex;
   #lastSpaceShortage: Shortage | null = null;
   /**
-   * Whether a rolled-back transaction has left frames in the write-ahead log. No transaction may
-   * begin until they are erased.
+   * Whether a rolled-back transaction has left frames (page records) in SQLite's write-ahead log.
+   * No transaction may begin until they are erased.
    */
   #hasStaleFrames = false;
 
@@ -131,8 +131,9 @@ export class LogDatabase {
     if (overwritten !== null) return { what: overwritten, mayClose: false };
     const moved = files.describeMissingFile();
     if (moved === null) return null;
-    // If only the write-ahead log was deleted, checkpoint it now. The database would otherwise look
-    // intact, and lack the latest writes.
+    // If only the write-ahead log was deleted, SQLite still has it open, so copy it into the
+    // database file now. Otherwise the next start would find a database that looks intact but lacks
+    // the latest writes.
     const lacksWal = existsSync(this.#path) && !existsSync(`${this.#path}-wal`);
     if (lacksWal && !hasFailedWrite) this.checkpoint();
     return { what: moved, mayClose: true };
@@ -259,8 +260,8 @@ export class LogDatabase {
 
   /**
    * Returns normally if `error` means that a file of `sizeBytes` had no space to grow. Some SQLite
-   * errors do not reveal the system error behind them. For those, a test write to a temporary file
-   * finds it.
+   * errors hide the underlying system error. In that case, a test write to a temporary file
+   * reproduces the system error.
    * @throws StorageError with the system's error for any other cause.
    */
   #throwUnlessOutOfSpace(operation: string, error: unknown, sizeBytes: number): void {

@@ -27,7 +27,7 @@ interface LogRow {
   readonly checksum: number;
 }
 
-/** The other tables' data that the log is validated against. */
+/** State from the database's other tables, used to validate the log. */
 export interface LogContext {
   readonly hardState: HardState;
   readonly snapshot: SnapshotPoint;
@@ -37,17 +37,18 @@ export interface LogContext {
 /** The intact part of the log. */
 export interface LogReadResult {
   /**
-   * The entry that precedes the first one in the log. Normally this is the stored value. If an
-   * entry that the snapshot covers is damaged, it is the snapshot's last entry.
+   * The entry just before the log's first entry. Normally this is {@link LogContext.beforeFirst}.
+   * If an entry that the snapshot covers is damaged, the log restarts after the snapshot, and this
+   * field is the snapshot's last entry.
    */
   readonly beforeFirst: EntryId;
   readonly lastIntactEntry: EntryId;
   /** A description of the damage, or null if the log is intact. */
   readonly damage: string | null;
   /**
-   * An upper bound on the last entry that the log had before it was damaged. This index and term
-   * are at least as up-to-date (Raft §5.4.1) as that entry's. Null if no entry was lost, or if the
-   * snapshot covers all lost entries.
+   * An upper bound on where the log ended before the damage. A log that ends at this index and term
+   * is at least as up to date (Raft §5.4.1) as the undamaged log was. Null if no entry was lost, or
+   * if the snapshot covers all lost entries.
    */
   readonly originalEndUpperBound: EntryId | null;
 }
@@ -155,8 +156,8 @@ export class LogReader {
 
   /**
    * Verifies the checksum of the table's last row. This matters when the log appears empty, because
-   * the scan then read no row. The last row may be a compacted entry that is not deleted yet, or a
-   * live entry whose index was corrupted.
+   * no row has been verified then. The rows look like compacted entries that await deletion, but
+   * the last row could be a live entry whose index was corrupted.
    */
   #requireIntactLastRow(): void {
     const row = this.#lastRow();
@@ -166,8 +167,9 @@ export class LogReader {
 
   /**
    * Detects a last entry whose index was corrupted to a low value, so that it looks like a
-   * compacted row. Such a row matches its checksum when given the index that follows the log's end.
-   * There are few rows to try, because compacted rows are soon deleted.
+   * compacted row. The checksum covers the index. So recompute each compacted row's checksum with
+   * the index that follows the log's end: a match reveals the entry. There are few rows to try,
+   * because compacted rows are soon deleted.
    */
   #requireNoMisplacedLastEntry(): void {
     const index = this.#lastIntactEntry.index + 1;
@@ -184,8 +186,9 @@ export class LogReader {
   }
 
   /**
-   * Finds the end of the log, beyond the damage. An intact last row gives the index and term. A
-   * corrupted one still gives the index, provided that every entry has a row.
+   * Finds the index and term at which the log ended before the damage, from the table's last row.
+   * If that row is corrupted, the current term serves as an upper bound on its term. The row's
+   * index is trusted only if it agrees with the number of rows.
    */
   #findOriginalEnd(): EntryId {
     const lastIntactIndex = this.#lastIntactEntry.index;

@@ -43,23 +43,24 @@ interface OpenedDatabase {
 }
 
 /**
- * Locks the database, streams its log to `listener` (see {@link DatabaseLoader.readContents}), and
- * prepares it for writes. Everything read is durable on return: after a crash it may have been only
- * in the page cache, and the node is about to act on it.
- *
- * A damaged log is permanently truncated before the damage. If the disk is full, unfinished
- * snapshots are deleted to free space. In both cases the log is read a second time, and `onAgain`
- * first notifies the listener to discard the entries it has received.
- *
+ * Locks the database, streams its Raft log to `listener` (see {@link DatabaseLoader.readContents}),
+ * and prepares the database for writes. All data that was read is synced before this function
+ * returns. After a crash, that data may exist only in the operating system's cache, and the node is
+ * about to rely on it.
+ * A damaged Raft log is permanently cut off where the damage begins. If the disk is full,
+ * unfinished snapshots are deleted to free space. In both cases, reading starts over.
+ * `listener.onAgain` announces this, and the listener must discard the entries that it has received
+ * so far.
  * @throws StorageError `locked`, `newerFormat`, `otherCluster`, `otherNode`, `damaged`, `full` or
- *   `io`.
+ * `io`.
  */
 export function openLogDatabase(
   options: StorageThreadOptions,
   listener: LoadListener & { onAgain(): void },
   openWal: OpenWal = (walPath) => new WalFile(walPath),
 ): OpenedDatabase {
-  // Shared by both attempts, so that a repair is reported even if the attempt that made it fails.
+  // Opening is tried twice if the disk is full. The first attempt may repair the log and then fail.
+  // Both attempts share this object, so that the repair is still reported.
   const repair: RepairReport = { warning: null };
   try {
     return openAndRepair(options, listener, repair, openWal);
@@ -116,8 +117,9 @@ function isSyncFailure(error: unknown): boolean {
 function connect(path: string): Database {
   const database = new SqliteDatabase(path, { fileMustExist: true, timeout: 0 });
   try {
-    // Must precede the first read. The next pragma reads, which takes the lock that excludes other
-    // processes, and recovers the write-ahead log.
+    // The locking mode must be set before the database is first read, which happens in the
+    // `synchronous` pragma below. That read locks out other processes, and recovers the write-ahead
+    // log.
     database.pragma("locking_mode = EXCLUSIVE");
     database.pragma(`synchronous = ${SYNCHRONOUS_NORMAL}`);
     database.pragma("wal_autocheckpoint = 0");
@@ -136,7 +138,8 @@ function connect(path: string): Database {
 }
 
 /**
- * A connection and, once open, its write-ahead log, tracked so that a failed open can close both.
+ * A connection and its write-ahead log, kept together so that both can be closed if opening the
+ * database fails. `wal` is null until that file has been opened.
  */
 class OpenConnection {
   readonly connection: Database;
@@ -190,13 +193,13 @@ function connectAndLoad(
 }
 
 /**
- * Checkpoints the frames that SQLite recovered, durably, and refills the write-ahead log with
- * zeros.
- * A crash can leave stale frames beyond the end of that log. SQLite marks each frame with the
- * salts, which are numbers from the log's header. Without this reset, new frames would get the same
- * salts as the stale ones. After a second crash, `findDamage` would then mistake the stale frames
- * for a lost commit. A checkpoint alone does not prevent this: it changes the salts only if it had
- * frames to copy.
+ * Durably copies the frames (page records) of the write-ahead log into the database, and refills
+ * that log with zeros.
+ * A crash can leave stale frames beyond the end of the log. SQLite tells current frames from old
+ * ones by their salts: numbers that each frame copies from the log's header. Without this reset,
+ * new frames would get the same salts as the stale ones. After another crash, `findDamage` would
+ * then mistake the stale frames for a lost commit. An ordinary checkpoint is not enough, because it
+ * changes the salts only if there were frames to copy.
  */
 function resetWal(connection: Database, wal: WalFile): void {
   // The recovered frames may be only in the page cache.
@@ -275,10 +278,10 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
 
 /**
  * Closes a connection after `error`, and preserves the unverified write-ahead log for the next
- * start. SQLite deletes that log on close, so it is moved to {@link damagedWalPath} first and put
- * back afterwards. It is left alone if another process holds the lock.
- * The log stays at that path if this process dies in between, or if another start has created a new
- * log meanwhile. The database then cannot be opened, which is safer than losing the log's contents.
+ * start. SQLite deletes that log on close, so the log is moved to {@link damagedWalPath} first and
+ * moved back afterwards. Nothing is moved if another process holds the lock.
+ * The log is not moved back if this process dies first, or if another process has created a new log
+ * meanwhile. The database then cannot be opened, which is safer than losing the log's contents.
  */
 function closePreservingWal(connection: Database, path: string, error: unknown): void {
   const walPath = `${path}-wal`;

@@ -23,9 +23,9 @@ const FRAME_CHECKSUMS_OFFSET = 16;
 /** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
 /**
- * The size of each write when prefilling. Linux caches a file in units as large as the writes that
- * created it. It later scans a whole unit whenever one block is written or synced, so large units
- * would slow down commits.
+ * The size of each write when prefilling. Linux's page cache holds a file in chunks as large as the
+ * writes that created the file. Writing or syncing one block makes the kernel scan that block's
+ * whole chunk, so large chunks would slow down commits.
  */
 const PREFILL_STEP_BYTES = 256 * 1024;
 
@@ -35,11 +35,11 @@ const MAGIC_BIG_ENDIAN = 0x377f0683;
 
 /**
  * Direct access to an open SQLite database's `-wal` file, through a descriptor separate from
- * SQLite's. Only the thread that holds the database's exclusive lock may use it.
- * The descriptor stays open as long as the database, because Linux reports a failed write-back only
- * to descriptors that were open at the time, once to each. Closing a descriptor drops the process's
- * locks on its file. That is harmless here, because SQLite locks the database file and never the
- * `-wal` file.
+ * SQLite's. Only the thread that holds the database's exclusive lock may use this class.
+ * The descriptor stays open until the database is closed, so that no I/O error is missed. When a
+ * write-back fails, Linux reports the error once to each descriptor that was open at the time.
+ * Closing any descriptor of a file drops all the process's locks on that file. That is harmless
+ * here, because SQLite locks the database file and never the `-wal` file.
  */
 export class WalFile {
   readonly #prefillBytes: number;
@@ -71,8 +71,8 @@ export class WalFile {
   }
 
   /**
-   * The log's cumulative checksum after its first `frameCount` frames. Returns null if one of the
-   * frames numbered `firstCheckedFrame` to `frames - 1` is missing.
+   * The log's cumulative checksum after its first `frameCount` frames. Returns null if any frame
+   * from `firstCheckedFrame` to `frameCount - 1` is missing.
    */
   checksumAfter(frameCount: number, firstCheckedFrame: number = frameCount - 1): string | null {
     const header = this.#read(0, HEADER_BYTES);
@@ -93,9 +93,10 @@ export class WalFile {
   }
 
   /**
-   * Extends the file with zeros to `prefillBytes`, and syncs it and its directory entry. SQLite
-   * treats zeros as the end of the log, and overwrites them later. Unless `mustFit` is set, running
-   * out of space is tolerated: commits are only slower when they have to grow the file.
+   * Extends the file with zeros to `prefillBytes`, and syncs the file and its directory entry.
+   * SQLite treats zeros as the end of the log, and overwrites them later. If `mustFit` is false,
+   * running out of space is tolerated: commits still work, but are slower because they have to grow
+   * the file.
    */
   prefill(mustFit: boolean = true): void {
     const zeros = new Uint8Array(PREFILL_STEP_BYTES);
@@ -171,12 +172,12 @@ export class WalFile {
   }
 
   /**
-   * Keeps the first `frameCount` frames, and durably erases the later ones, which a rolled-back
-   * transaction wrote. Otherwise a shorter transaction could overwrite only some of them. If a
-   * crash tore that transaction, {@link findDamage} would take the leftover frames as proof that it
-   * had been durable.
-   * On a copy-on-write file system, erasing can fail for lack of space. It is safe to call this
-   * again.
+   * Keeps the first `frameCount` frames, and durably erases the later frames, which a rolled-back
+   * transaction wrote.
+   * Without this, the next transaction might be shorter and leave some old frames after its commit.
+   * If a crash then tore the new transaction, {@link findDamage} would mistake the old frames for
+   * later writes, and report corruption.
+   * On a copy-on-write file system, erasing can fail for lack of space. It is safe to retry.
    */
   eraseAfter(frameCount: number): void {
     const header = this.#read(0, HEADER_BYTES);
@@ -255,9 +256,10 @@ function isZero(view: DataView): boolean {
 
 /**
  * Whether a frame belongs to the log that starts with `header`, and not to an earlier log in the
- * same file. Each log has two salts, a counter and a random number, which its frames repeat. An
- * earlier log's frame matches neither, so one match is enough. Both salts are in one sector and are
- * written together, so a single mismatch means corruption on disk.
+ * same file. Each log has two salts (a counter and a random number), which are copied into its
+ * frames. A frame of an earlier log matches neither salt. A frame that matches only one salt
+ * belongs to this log, but was corrupted on disk. A crash cannot cause that, because both salts are
+ * in the same sector.
  */
 function belongsToLog(frameHeader: DataView, header: DataView): boolean {
   return [0, 4].some(

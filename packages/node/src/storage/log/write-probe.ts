@@ -5,8 +5,8 @@ import { errorCode } from "../failures/storage-error.ts";
 import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 
 /**
- * The size of the test write that diagnoses a SQLite write error. It is larger than any single
- * SQLite write, so it runs out of space if SQLite's write did.
+ * The size of the probe: a test write that diagnoses a SQLite write error. The probe is larger than
+ * any single SQLite write, so it runs out of space if SQLite's write did.
  */
 const PROBE_BYTES: number = 64 * 1024;
 

@@ -34,8 +34,8 @@ export function isOnlyDescriptor(descriptor: number): boolean {
 /** Null on a Node.js without `node:ffi`, or one that forbids it. */
 function loadLibc(): Libc | null {
   if (process.platform !== "linux" || !["x64", "arm64"].includes(process.arch)) return null;
-  // Suppress the module's warning that it is experimental, which would put a line of plain text
-  // into the JSON log.
+  // Loading `node:ffi` emits an "experimental" warning. Suppress it, because it would put a line of
+  // plain text into the JSON log.
   const emitWarning: unknown = Reflect.get(process, "emitWarning");
   try {
     process.emitWarning = () => undefined;

@@ -33,9 +33,10 @@ export async function openSnapshot(
 }
 
 /**
- * Finds the snapshot files worth keeping, and deletes all others. It keeps `current`, the already
- * opened file for `point`. It also opens and keeps one partly received newer snapshot, if there is
- * one, so that its transfer can resume. The directory must be locked and verified.
+ * Finds the snapshot files worth keeping, and deletes all others. Two files may be kept:
+ * - `current`, the snapshot at `point`, which is already open.
+ * - One newer snapshot that was partly received. It is opened so that its transfer can resume.
+ * The directory must be locked and verified.
  * @throws StorageError `io`.
  */
 export async function findAndPruneSnapshots(

@@ -3,19 +3,21 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { isOnlyDescriptor } from "./exclusive-file.ts";
 
-/** Freeing more than this at once can delay the log's syncs. */
+/** How much of the file each truncation frees. Larger steps can delay the Raft log's syncs. */
 const STEP_BYTES = 4 * 1024 * 1024;
 const STEP_PAUSE_MS = 50;
 /**
- * The delay before the first truncation. Finishing a snapshot also triggers garbage collection, and
- * the two stalls should not coincide.
+ * The delay before the first truncation. A new snapshot has typically just been finished, which
+ * triggers garbage collection. The delay keeps that pause from coinciding with the stall that
+ * truncation causes.
  */
 const FIRST_PAUSE_MS = 500;
 
 /**
  * The file systems on which gradual truncation is safe: ext4, XFS and tmpfs, by their statfs(2)
- * type. Other readers of a file are detected with an fcntl(2) lease, which can miss readers on a
- * network or overlay file system. A copy-on-write file system needs free space to truncate.
+ * type. Network and overlay file systems are excluded, because the check for other readers of the
+ * file, an fcntl(2) lease, is unreliable there. Copy-on-write file systems are excluded, because
+ * they need free space to truncate.
  */
 export const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([0xef53, 0x58465342, 0x01021994]);
 

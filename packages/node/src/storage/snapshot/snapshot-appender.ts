@@ -26,13 +26,11 @@ const allocateAligned: (bytes: number, alignment: number) => Uint8Array =
 /**
  * Appends content to a new snapshot file. Calls must not overlap, and nothing is durable until the
  * file is synced.
- *
- * A large snapshot bypasses the page cache where the system supports that, for two reasons. The
- * snapshot is rarely read, yet would evict the Raft log from the cache. And allocating and freeing
- * that much cache memory for each snapshot delays the log's syncs.
- *
- * No page is written both directly and through the cache, and a block is not modified while it is
- * being written.
+ * A large snapshot bypasses the page cache with `O_DIRECT` where the system supports that, for two
+ * reasons. The snapshot is rarely read, yet would evict the Raft log from the cache. And allocating
+ * and freeing that much cache memory for each snapshot delays the log's syncs.
+ * Two rules keep the direct writes safe. No page of the file is written both directly and through
+ * the cache. The block buffer is not modified while it is being written.
  */
 export class SnapshotAppender {
   readonly #disk: SnapshotDisk;

@@ -16,10 +16,10 @@ import { shrinkDeletedFile } from "./shrink-file.ts";
 const SHORTAGE_RETRY_MS = 500;
 
 /**
- * File operations and error handling for a snapshot folder. If a resource is exhausted, an
- * operation waits and retries. There are two exceptions: a write that runs out of disk space fails
- * at once, and a failed sync is never retried. A failure is fatal and reported once, unless
- * {@link run} can just discard the file.
+ * File operations and error handling for a snapshot folder. An operation that runs out of a
+ * resource waits and retries, except that a write fails at once on a full disk, and a failed sync
+ * is never retried. The first failure stops the storage, and is reported to `onFailure`. For the
+ * failures that only discard an unfinished file, see {@link run}.
  */
 export class SnapshotDisk {
   readonly folder: string;
@@ -90,13 +90,17 @@ export class SnapshotDisk {
     }
   }
 
-  /** Like {@link release}, for a file that was unlinked. Frees a large one gradually. */
+  /**
+   * Closes a file that was already deleted. A large file is first truncated in steps, so that its
+   * disk space is freed gradually.
+   */
   async releaseRemoved(handle: FileHandle): Promise<void> {
     try {
       const sizes = shrinkDeletedFile(handle, this.folder, this.#shrinkController.signal);
       for await (const bytes of sizes) this.noteSize(handle, bytes);
     } catch {
-      // Nothing relies on the file, and closing it frees the rest.
+      // The error is harmless: nothing needs the deleted file, and closing it frees its remaining
+      // space.
     }
     await this.release(handle);
   }

@@ -7,8 +7,8 @@ import { FILE_CHECK_MS } from "../failures/lost-files.ts";
 import type { FileSnapshotStore } from "./snapshot-store.ts";
 
 /**
- * The check interval while the snapshot file is lost. The node is out of service then, so the
- * repair must be noticed soon.
+ * The check interval while the snapshot file is lost (missing or damaged). The node is out of
+ * service until a new snapshot replaces the file, so the checks run often to notice that quickly.
  */
 const CHECK_INTERVAL_WHILE_LOST_MS = 50;
 
@@ -71,8 +71,8 @@ export class SnapshotMonitor {
   }
 
   async #isRepairable(deviceBefore: number | null): Promise<boolean> {
-    // A changed device id means that a volume was mounted or unmounted there. Do not write a new
-    // snapshot: it would vanish as soon as somebody reverts the mount or unmount.
+    // A changed device id means that a volume was mounted or unmounted at the snapshots folder. Do
+    // not write a new snapshot: it would vanish as soon as somebody reverts the mount or unmount.
     const device = await this.#deviceIdOf(SNAPSHOTS_FOLDER);
     if (device !== null && deviceBefore !== null && device !== deviceBefore) return false;
     // Do not repair if the database or the whole directory is gone too: a wiped directory must stay

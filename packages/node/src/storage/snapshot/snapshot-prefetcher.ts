@@ -12,9 +12,9 @@ interface PendingOpen {
 }
 
 /**
- * Speculatively reads the newest snapshot file before the database has confirmed which one is
- * current. After a crash the newest file may be unreferenced, in which case the right one is read
- * instead.
+ * Starts reading the newest snapshot file while the database, which records the current snapshot,
+ * is still being opened. After a crash, the database may name an older snapshot. Reading then
+ * starts over with that snapshot's file.
  */
 export class SnapshotPrefetcher {
   readonly #folder: string;
@@ -68,8 +68,8 @@ export class SnapshotPrefetcher {
         return pendingOpen.isWanted;
       }),
     };
-    // Avoid an unhandled rejection. The caller of `open` still gets this error, unless opening the
-    // database fails first.
+    // Avoid an unhandled rejection, because `open` may never be called. If it is called for this
+    // snapshot, its caller still gets the error.
     pendingOpen.snapshot.catch(() => undefined);
     return pendingOpen;
   }

@@ -38,9 +38,9 @@ export interface StoredSnapshot extends SnapshotHeader {
   /** The file's modification time when it was last known to be intact. */
   mtimeMs: number;
   /**
-   * Why the file is lost (for example, deleted or overwritten), so that a restarted node could not
-   * load it. Null if it is not lost. Never cleared, even if the file comes back: only a newly
-   * written file is known to be durable.
+   * Null while the file is intact. Otherwise, the reason why a restarted node could not load it,
+   * for example that it was deleted or overwritten. The reason stays set even if the file
+   * reappears, because only a newly written file is known to be durable.
    */
   lossReason: string | null;
 }
@@ -53,8 +53,8 @@ export interface FoundSnapshots {
 
 /**
  * Stores snapshots as files in a folder next to the database. `<index>-<term>.snap` is complete and
- * durable; a file ending in `.part` is not. The database records which snapshot is current. When it
- * switches to a new one, the node's storage, which owns this store, calls `switched`.
+ * durable; a file ending in `.part` is not. The database records which snapshot is current. Call
+ * `switched` after that record has changed.
  */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #disk: SnapshotDisk;
@@ -127,7 +127,10 @@ export class FileSnapshotStore implements SnapshotStore {
     this.#partialFile = null;
   }
 
-  /** Closes the current file if it is lost. Its replacement may need the disk space that this frees. */
+  /**
+   * Closes the current snapshot's file if it was deleted or damaged. Closing a deleted file frees
+   * disk space, which the next snapshot may need.
+   */
   releaseLost(): void {
     const current = this.#current;
     if (current === null || current.lossReason === null || current.isReplaced) return;
@@ -258,7 +261,8 @@ export class FileSnapshotStore implements SnapshotStore {
       lossReason: null,
     };
     if (isRepair && current === this.#current) {
-      // The database already names this file, so no switch follows.
+      // This file replaces the lost file of the current snapshot. The database already refers to
+      // that snapshot, so `switched` will not be called.
       this.#current = stored;
       current.isReplaced = true;
       this.#closeIfUnused(current);

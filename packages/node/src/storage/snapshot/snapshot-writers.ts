@@ -19,8 +19,8 @@ import {
 } from "./snapshot-file.ts";
 
 /**
- * A snapshot file is synced each time this many bytes have been written. This keeps each sync
- * short, which matters because the Raft log's syncs must wait for it.
+ * A snapshot file is synced each time this many bytes have been written. This keeps each snapshot
+ * sync short, so that it does not hold up the Raft log's syncs for long.
  */
 const SYNC_INTERVAL_BYTES = 2 * 1024 * 1024;
 
@@ -38,7 +38,10 @@ export interface PartialFile extends SnapshotHeader {
 }
 
 interface WriterOptions {
-  /** See {@link SnapshotDisk.create}. */
+  /**
+   * Whether to wait, instead of failing, while the snapshot folder is a broken symlink. See
+   * {@link SnapshotDisk.create}.
+   */
   readonly waitsForFolder: boolean;
   readonly onFinished: (header: SnapshotHeader, handle: FileHandle) => Promise<void>;
   readonly onDiscarded: OnDiscarded;

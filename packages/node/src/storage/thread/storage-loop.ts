@@ -31,13 +31,13 @@ const CHECKPOINT_MAX_BYTES = 5 * 1024 * 1024;
  */
 const SIZE_CHECK_INTERVAL_BYTES = 256 * 1024;
 /**
- * The estimated bytes that a write adds to the write-ahead log besides its entries: up to four
- * pages.
+ * The estimated bytes that each write adds to the write-ahead log, on top of the Raft entries
+ * themselves. This allows for four SQLite pages.
  */
 const WRITE_OVERHEAD_BYTES = 32 * 1024;
 /**
- * The thread counts as idle after this long without a write. A shorter gap may just be a pause on
- * the leader, and background work started in it would delay the writes that follow.
+ * The thread counts as idle after this long without a write. A shorter gap may only mean that the
+ * leader has paused briefly. Starting background work then would delay the writes that follow.
  */
 const IDLE_MS = 100;
 /** Pause between compaction steps while idle. A new write waits for at most one step. */
@@ -95,8 +95,9 @@ export class StorageLoop {
   }
 
   /**
-   * Opens the database and reports its contents. If it cannot be opened, reports why, and the
-   * caller must then send no requests.
+   * Opens the database and reports its contents. The report `entriesAgain` means that reading
+   * starts over from the first entry. If the database cannot be opened, reports why, and the caller
+   * must then send no requests.
    */
   open(): void {
     const host = this.#host;
@@ -200,7 +201,8 @@ export class StorageLoop {
   }
 
   /**
-   * Runs background compaction and checkpoints: one step between two batches, and more while idle.
+   * Runs one step of background compaction, and a checkpoint if one is due. Called once after each
+   * batch of writes, and repeatedly while the thread is idle.
    */
   #maintain(database: LogDatabase, isIdle: boolean): void {
     const endMs = this.#host.nowMs() + COMPACTION_STEP_MS;

@@ -19,21 +19,22 @@ import type { StorageRequest } from "../contracts/thread-messages.ts";
 const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
 
 /**
- * This and the next three constants are indexes of 32-bit words in the shared memory. This word
- * counts the requests sent, which are numbered from 1, modulo 2^32.
+ * The shared memory starts with four 32-bit control words, and each `_WORD` constant is the index
+ * of one of them. This word holds the number of requests sent so far, modulo 2^32. Requests are
+ * numbered from 1.
  */
 const SENT_COUNT_WORD = 0;
 /** The sequence number of the request that is in shared memory. */
 const SHARED_REQUEST_NUMBER_WORD = 1;
-/** The size in bytes of that request's encoded entries, which are called records. */
+/** The size in bytes of the records (encoded log entries) of the request that is in shared memory. */
 const SHARED_BYTES_WORD = 2;
 /** 1 while the storage thread is polling for requests, and so needs no wake-up message. */
 const IS_POLLING_WORD = 3;
 const WORD_COUNT = 4;
 /**
- * The byte offset of the shared batch's ticket. A ticket numbers a batch, and the storage thread
- * sends it back once the batch is durable. It differs from the request number, which counts
- * requests of every kind.
+ * The byte offset at which the shared memory holds the batch's ticket. A ticket is the id of a
+ * batch, which the storage thread sends back once the batch is durable. It differs from the request
+ * number, which counts requests of every kind.
  */
 const TICKET_OFFSET = 4 * WORD_COUNT;
 const RECORDS_OFFSET = TICKET_OFFSET + 8;
@@ -151,8 +152,9 @@ export class RequestReceiver {
         if (request !== null) onRequest(request);
         else if (this.#deliveredMessage === null) break;
       }
-      // Clear the flag before checking the counter again. A sender that still saw the flag set sent
-      // no wake-up message, but has already counted its request.
+      // Clear the polling flag first, and then check once more for requests. A sender that saw the
+      // flag just before it was cleared sends no wake-up message. That sender has already
+      // incremented the sent count, so this check finds its request.
       Atomics.store(this.#controlWords, IS_POLLING_WORD, 0);
       if (Atomics.load(this.#controlWords, SENT_COUNT_WORD) !== this.#takenCount) {
         setImmediate(serve);
@@ -192,8 +194,8 @@ export class RequestReceiver {
   }
 
   /**
-   * Takes the next request from the port. It must be there, because the sender posts a message
-   * before counting it. Null messages only wake the thread.
+   * Takes the next request from the port. The request must be there, because the sender posts it
+   * before incrementing the sent count. Null messages are skipped: they only wake the thread.
    */
   #takeMessage(): StorageRequest {
     let request = this.#deliveredMessage;

@@ -91,7 +91,10 @@ export class AdmittedFrames {
     return bytes;
   }
 
-  /** @throws FrameError as `FrameDecoder.push`, and what the sink throws. */
+  /**
+   * @throws FrameError in the same cases as `FrameDecoder.push`. Errors from the sink are passed
+   * on.
+   */
   push(chunk: Uint8Array): void {
     if (chunk.length > 0) this.#chunks.push(chunk);
     this.#read();
@@ -105,7 +108,7 @@ export class AdmittedFrames {
     this.#fragmentReader.push(data);
   }
 
-  /** @throws as {@link push}. */
+  /** @throws the same errors as {@link push}. */
   resume(): void {
     this.#fragmentReader?.resume();
     this.#isPaused = false;

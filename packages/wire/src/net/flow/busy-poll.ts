@@ -5,8 +5,8 @@ export interface PolledLoop {
 }
 
 /**
- * How long to poll for a reply. It is roughly the time that both sides lose by sleeping and waking
- * up on a virtual machine.
+ * How long to poll for a reply. Without polling, both processes would sleep and have to be woken
+ * up. On a virtual machine, that costs about this much time.
  */
 const POLL_DURATION_MS = 0.1;
 /**
@@ -29,9 +29,10 @@ const SUCCESSES_TO_CANCEL_MISS = 8;
 const MISSES_MAX = 10;
 
 /**
- * Keeps the event loop running briefly while a connection waits for a fast reply, which saves a
- * wake-up. Timers and other sockets are still served. It backs off exponentially if replies take
- * longer, as they do over a network or from a process on the same core.
+ * Keeps the event loop spinning briefly while a connection waits for a fast reply. This avoids the
+ * delay of putting the process to sleep and waking it up. Timers and other sockets are still
+ * served. Polling backs off exponentially if replies are too slow, as they are over a network or
+ * from a process on the same CPU core.
  */
 export class BusyPoll {
   readonly #loop: PolledLoop;

@@ -9,8 +9,8 @@ export interface KeepAliveOptions {
 }
 
 /**
- * A round-trip time is an outlier if it exceeds twice the previous time plus this margin. An
- * outlier is measured again.
+ * A measured round trip is an outlier if it takes longer than twice the previous round trip, plus
+ * this margin. The measurement is then repeated.
  */
 const OUTLIER_MARGIN_MS = 10;
 
@@ -20,7 +20,10 @@ export interface KeepAliveConnection {
   ping(): number;
   /** Whether data is queued that the other side is not reading. */
   isBlocked(): boolean;
-  /** The other side has been silent, or has not read, for `silenceMs`. */
+  /**
+   * Called when the other side has sent nothing, or has read none of the queued data, for
+   * `silenceMs`.
+   */
   onOverdue(): void;
 }
 

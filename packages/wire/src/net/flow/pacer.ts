@@ -17,8 +17,9 @@ export interface PacedConnection {
 }
 
 /**
- * Holds back the frames that exceed the {@link SendWindow}, in order, and sends large ones in
- * fragments. The backlog waits here and not in the socket, so urgent frames can overtake it.
+ * Paces a connection's outgoing frames. Frames that do not fit into the {@link SendWindow} wait in
+ * a FIFO backlog, and large frames are sent in fragments. The backlog is kept here and not in the
+ * socket, so urgent frames can overtake it.
  */
 export class Pacer {
   readonly #connection: PacedConnection;

@@ -1,8 +1,8 @@
 import type { NetworkStack } from "../network-stack.ts";
 
 /**
- * The window after an idle period. Small enough that a leader's first burst to six followers fits
- * into an election timeout at 4 Mbit/s.
+ * The window size at the start, and after an idle period. It is small enough that a leader on a 4
+ * Mbit/s link can send this much to each of six followers within an election timeout.
  */
 const INITIAL_WINDOW_BYTES: number = 16 * 1024;
 const MIN_WINDOW_BYTES: number = 8 * 1024;
@@ -12,26 +12,28 @@ const MAX_WINDOW_BYTES: number = 32 * 1024 * 1024;
 const TARGET_DELAY_MS = 40;
 
 /**
- * Each connection may queue this many bytes beyond the target delay. The fixed allowance helps a
- * slow connection more than a fast one, so connections that share a link converge on equal shares.
+ * Extra bytes that each connection may keep in the network's queues, on top of what
+ * `TARGET_DELAY_MS` allows. A fixed number of bytes enlarges a small window by a higher percentage
+ * than a large one. Connections that share a link therefore converge on equal shares.
  */
 const QUEUE_ALLOWANCE_BYTES: number = 4 * 1024;
 
 /**
- * The count of recently acknowledged bytes decays exponentially. Its time constant is the
- * round-trip time plus this value.
+ * Controls how quickly the throughput estimate forgets old traffic. The estimate decays
+ * exponentially, with a time constant of one round trip plus this value.
  */
 const THROUGHPUT_DECAY_MS = 100;
 
 /** After this long, a network queue that this process caused is assumed to have drained. */
 const QUEUE_DRAIN_MS = 500;
 
-/** To notice an idle period, the clock is read each time this many more bytes have been sent. */
+/** The number of bytes sent between two checks for an idle period. Each check reads the clock. */
 const IDLE_CHECK_BYTES: number = 4 * 1024;
 
 /**
  * If the sender's or receiver's event loop stalls for this long, few round trips complete, and the
- * window would grow too slowly. It may then quadruple per round trip, instead of doubling.
+ * window would grow too slowly. After such a stall, the window may quadruple per round trip,
+ * instead of doubling.
  */
 const LONG_STALL_MS = 250;
 
@@ -44,7 +46,7 @@ interface PendingPing {
   readonly offset: number;
   readonly inFlightBytes: number;
   readonly sentAtMs: number;
-  /** The longest stall of either event loop while it was in flight. */
+  /** The longest stall of the sender's or receiver's event loop while this Ping was in flight. */
   stallMs: number;
 }
 
@@ -120,7 +122,7 @@ export class SendWindow {
     this.#sentBytes += bytes;
   }
 
-  /** A Ping was sent. Nonces increase. */
+  /** Records that a Ping was sent. Each `nonce` must be higher than the previous one. */
   onPingSent(nonce: number): void {
     const { inFlightBytes } = this;
     this.#sentBytesAtLastPing = this.#sentBytes;
@@ -197,8 +199,8 @@ export class SendWindow {
   }
 
   /**
-   * Sets the window size, capped by recent throughput. An unused window therefore shrinks, which is
-   * intended: the path may change before it is used again.
+   * Sets the window size, capped by recent throughput. An idle connection's window therefore
+   * shrinks. That is intended, because the network may be slower by the time traffic resumes.
    */
   #resize(wantedBytes: number): void {
     const throughputCapBytes = Math.max(

@@ -10,14 +10,14 @@ const NETSCAPE_TYPE = "6086480186f8420101";
 const NETSCAPE_SSL_CA = 0x04;
 
 /**
- * Whether OpenSSL accepts this certificate as an issuer when it is configured as trusted. OpenSSL
- * accepts any certificate that basicConstraints marks as a CA. It also accepts a self-signed
- * certificate without that extension, in three cases:
- * - It is an X.509 version 1 certificate.
+ * Whether OpenSSL would accept this certificate as a CA in its list of trusted certificates.
+ * OpenSSL accepts any certificate that basicConstraints marks as a CA. It also accepts a
+ * self-signed certificate without that extension, in three cases:
+ * - The certificate is X.509 version 1.
  * - Its key usage allows signing certificates.
  * - Its Netscape certificate type is "SSL CA".
- * These exceptions do not apply to a certificate that a peer presents. There, check only
- * `certificate.ca`.
+ * These three cases do not apply to a certificate that a peer presents. For such a certificate,
+ * check `certificate.ca` instead of calling this function.
  */
 export function isAuthority(certificate: X509Certificate): boolean {
   if (certificate.ca) return true;

@@ -5,7 +5,7 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { identityUri, parseIdentityUri } from "../../protocol/identity.ts";
 
-/** A CA of a cluster key. */
+/** A certificate authority (CA) whose certificate is in the cluster key file. */
 export interface Authority {
   /** Eight hexadecimal digits, derived from the public key. */
   readonly id: string;
@@ -33,9 +33,9 @@ export interface ClusterKey {
   /** The CA that is still trusted between `key rotate` and `key retire`. Otherwise null. */
   readonly previous: Authority | null;
   /**
-   * During a CA rotation, the cross certificate: the new CA's public key, signed by the previous
-   * CA. It is sent after a leaf certificate, so that peers that trust only the previous CA accept
-   * the leaf. Otherwise empty.
+   * The cross certificate during a CA rotation, and "" at other times. It holds the new CA's public
+   * key, signed by the previous CA. It is sent after a leaf certificate, so that a peer can verify
+   * the leaf even if it trusts only the previous CA.
    */
   readonly chain: string;
 }
@@ -55,8 +55,9 @@ function crypto(): typeof import("node:crypto") {
 }
 
 /**
- * The blocks of a PEM file whose label ends in `label`, without indentation or carriage returns.
- * Null if any block is incomplete, as in a file that is still being written.
+ * Returns the PEM blocks in `text` that have a label ending in `label`. For example, "PRIVATE KEY"
+ * also matches "EC PRIVATE KEY". Indentation and carriage returns are removed. Returns null if any
+ * block is incomplete, as in a file that is still being written.
  */
 export function pemBlocks(text: string, label: string): string[] | null {
   const blocks: string[] = [];
@@ -80,9 +81,8 @@ export function authorityId(publicKey: Uint8Array): string {
 }
 
 /**
- * Parses the text of a cluster key. The order of its blocks, text between them and line endings do
- * not matter. It does not check whether the CAs have expired.
- *
+ * Parses the text of a cluster key. The PEM blocks may be in any order, and may have any line
+ * endings. Text between blocks is ignored. Does not check whether the CAs have expired.
  * @throws ClusterKeyError
  */
 export function parseClusterKey(text: string): ClusterKey {

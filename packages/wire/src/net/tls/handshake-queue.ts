@@ -18,7 +18,10 @@ const RUNNING_PER_HOST_MAX = 16;
 /** A TLS handshake that a socket has asked for. */
 export interface QueuedHandshake {
   readonly host: string;
-  /** Handshakes from a member's address go first, and are limited only per address. */
+  /**
+   * Whether `host` is a cluster member's address. Such handshakes start first, and
+   * `NON_MEMBER_RUNNING_MAX` does not apply to them.
+   */
   readonly isMember: boolean;
   start(): void;
 }

@@ -6,6 +6,7 @@ import type { TlsSetup } from "./tls-setup.ts";
 /** A connection attempt to one IP address. */
 interface Attempt {
   readonly connected: Promise<Connection>;
+  /** Whether the server has accepted the TCP connection. */
   isAccepted(): boolean;
   cancel(): void;
 }
@@ -33,7 +34,7 @@ export function dialWithFallback(address: string, setup: TlsSetup, start: StartA
     attempt = start(false);
     return attempt.connected;
   });
-  // A caller that cancels need not handle the rejection.
+  // Prevent an unhandled rejection if the caller cancels and never awaits `connected`.
   connected.catch(() => undefined);
   return {
     connected,

@@ -27,7 +27,10 @@ export const tlsModule = (): typeof import("node:tls") => process.getBuiltinModu
 /** OpenSSL's SSL_OP_NO_TICKET. Without tickets or a session cache, no session can be resumed. */
 const NO_TICKET = 0x4000;
 
-/** OpenSSL's SSL_OP_NO_RENEGOTIATION. A client must keep the certificate that it was admitted with. */
+/**
+ * OpenSSL's SSL_OP_NO_RENEGOTIATION. It stops a client from switching certificates after its
+ * connection was accepted.
+ */
 const NO_RENEGOTIATION = 0x4000_0000;
 
 /**
@@ -63,7 +66,8 @@ function toContextOptions({ ca, cert, key, crl }: TlsMaterial): SecureContextOpt
   // Split the revocation lists, because Node.js reads only the first one in a string.
   const revocationLists =
     crl?.match(/-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/gu) ?? crl;
-  // Pass `ca` as an array: given an empty string, Node.js would trust the public CAs.
+  // Wrap `ca` in an array. If it were passed as a plain string and were empty, Node.js would trust
+  // the public CAs.
   return { ca: [ca], cert, key, crl: revocationLists, minVersion: "TLSv1.3" };
 }
 
@@ -126,8 +130,9 @@ export class TlsAcceptor {
   ) {
     this.#setup = setup;
     this.#material = setup.material();
-    // Certificates are checked after the handshake: a password client has none, and a client with a
-    // bad one should get a HelloRefused that says why.
+    // Check client certificates after the handshake, not during it. A client that logs in with a
+    // password has no certificate. A client with a bad certificate should get a HelloRefused that
+    // says what is wrong.
     const options: TlsOptions = {
       ...this.#contextOptions(),
       requestCert: true,

@@ -71,8 +71,8 @@ export function refuseClient(
   clusterId: string | null,
 ): HelloRefused | null {
   const rejection = certificate === undefined ? null : checkValidForCluster(certificate, clusterId);
-  // The message omits the name in the client's hello, which identifies its program and not its
-  // user.
+  // The message does not name the client. The name in a client's hello identifies its program, not
+  // the user whom the certificate belongs to.
   return rejection === null ? null : createRefusal("the certificate of the client", rejection);
 }
 
@@ -112,7 +112,7 @@ function createRefusal(subject: string, { failure, detail }: Rejection): HelloRe
   return { type: "HelloRefused", code: "certificate", message, remedy: REMEDIES[failure] };
 }
 
-/** The error of a dial that does not accept the server's certificate. */
+/** The error for an outbound connection that rejects the server's certificate. */
 export function serverCertificateError(address: string, rejection: Rejection): ConnectionError {
   return createTlsError(
     address,
@@ -121,7 +121,7 @@ export function serverCertificateError(address: string, rejection: Rejection): C
   );
 }
 
-/** The error of a dial that offered TLS, and got a plaintext reply. */
+/** The error for an outbound TLS connection to which the server replied in plaintext. */
 export function plaintextServerError(address: string): ConnectionError {
   const refusal: HelloRefused = {
     type: "HelloRefused",
@@ -133,7 +133,7 @@ export function plaintextServerError(address: string): ConnectionError {
   return createTlsError(address, refusal, "serverIsPlaintext");
 }
 
-/** The error of a dial whose own certificate or key the TLS library cannot load. */
+/** The error for an outbound connection when the TLS library cannot load our own certificate or key. */
 export function unusableCertificateError(address: string, cause: unknown): ConnectionError {
   const refusal: HelloRefused = {
     type: "HelloRefused",
@@ -144,7 +144,7 @@ export function unusableCertificateError(address: string, cause: unknown): Conne
   return createTlsError(address, refusal, "ownCertificateRejected");
 }
 
-/** The error of a dial whose hello the server refused. */
+/** The error for an outbound connection when the server refuses our hello message. */
 export function refusedHelloError(address: string, refusal: HelloRefused): ConnectionError {
   if (refusal.code === "certificate") {
     return createTlsError(address, refusal, "ownCertificateRejected");

@@ -1,6 +1,9 @@
 import type { Identity } from "../../protocol/identity.ts";
 
-/** Certificates and a key, as PEM text. It is never modified: new material is a new object. */
+/**
+ * Certificates and a private key, as PEM text. To change them, create a new object instead of
+ * modifying this one.
+ */
 export interface TlsMaterial {
   /** The trusted CA certificates. */
   readonly ca: string;
@@ -10,8 +13,9 @@ export interface TlsMaterial {
   /** Certificate revocation lists. */
   readonly crl?: string | undefined;
   /**
-   * Whether the CA is the operator's own, and not one that Quorate generated. If so, a certificate
-   * that has no `quorate://` URI is a user's, and its common name is the user name.
+   * Whether the operator supplied the CA, instead of Quorate generating it. Quorate's own
+   * certificates name their holder in a `quorate://` URI. With an external CA, a certificate
+   * without that URI identifies the user given by its common name.
    */
   readonly isExternal?: boolean | undefined;
 }
@@ -59,7 +63,10 @@ export type TlsFailure =
 export type RemoteCertificate =
   | {
       readonly identity: Identity;
-      /** DER, from the certificate itself to the CA that it was verified against. */
+      /**
+       * The DER-encoded certificate chain. It starts with the presented certificate, and ends with
+       * the trusted CA.
+       */
       readonly chain: readonly Uint8Array[];
     }
   | {

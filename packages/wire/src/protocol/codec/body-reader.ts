@@ -5,18 +5,21 @@ import { checkBodyFormat, findFirstTwoElements } from "./body-format.ts";
 import type { Fields } from "./schema.ts";
 
 /**
- * Decodes 64-bit integers as numbers. One above 2^53 loses precision, but the later validation of
- * each field rejects such unsafe integers.
+ * The MessagePack decoder, which returns 64-bit integers as numbers. An integer above 2^53 loses
+ * precision, but field validation rejects such integers later.
  */
 const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
-/** Bounds the memory that {@link lastView} keeps alive. */
+/**
+ * The size of the largest buffer that {@link lastView} may cache, and so keep from being garbage
+ * collected.
+ */
 const CACHED_VIEW_MAX_BYTES: number = 256 * 1024;
 let lastView: Uint8Array = new Uint8Array(0);
 
 /**
- * Decodes one body: a MessagePack array that passes {@link checkBodyFormat}. Binary fields are views of `body`.
- *
+ * Decodes a message body, which must be a MessagePack array that passes {@link checkBodyFormat}.
+ * Binary fields share their memory with `body`.
  * @throws DecodeError saying what is wrong.
  */
 export function unpackFields(body: Uint8Array, valuesMax?: number): Fields {
@@ -38,10 +41,11 @@ export function unpackHead(body: Uint8Array): Fields {
 }
 
 /**
- * Decodes a part of `body`. msgpackr gets a separate, plain Uint8Array over the same buffer, for
- * two reasons. It adds a DataView property to its input. And if the input were a Buffer, the
- * decoded binary fields would be Buffers too. The view is cached for the next body in the same
- * buffer.
+ * Decodes a part of `body`. msgpackr is given a separate, plain Uint8Array over the same buffer,
+ * for two reasons:
+ * - msgpackr modifies its input, by adding a DataView property.
+ * - If the input were a Buffer, the decoded binary fields would be Buffers too.
+ * That Uint8Array is cached for the next body in the same buffer.
  */
 function unpack(body: Uint8Array, start: number, end: number): unknown {
   const { buffer, byteOffset } = body;

@@ -3,7 +3,7 @@
  * without a header or padding. All integers are big-endian.
  *
  *   offset  bytes  field
- *        0      4  size      bytes of the record after the checksum: 17 + data
+ *        0      4  size      number of bytes after the checksum: 17 + the data's length
  *        4      4  checksum  CRC-32 (IEEE 802.3, as zlib's) of those bytes
  *        8      8  index     1 to 2^53 - 1
  *       16      8  term      1 to 2^53 - 1
@@ -41,8 +41,8 @@ function checksumOf(bytes: Uint8Array, previousCrc = 0): number {
 }
 
 /**
- * Cached checksums of large entries. Entries are immutable, so a node computes each checksum once,
- * not again for its disk and for each follower.
+ * Cached checksums of large entries. A node encodes the same entry for its disk and for each
+ * follower. Entries are immutable, so the checksum is computed only once.
  */
 const checksumCache = new WeakMap<LogEntry, number>();
 /** Below this size, computing a checksum is cheaper than caching it. */
@@ -124,8 +124,8 @@ export function encodeEntriesWithoutCopy(entries: readonly LogEntry[]): BytePart
 }
 
 /**
- * Visits each entry with its stored checksum, unverified. Only for records that this process
- * encoded.
+ * Calls `visit` with each entry and its stored checksum. Checksums are not verified, so use this
+ * only for records that this process encoded.
  */
 export function visitRecords(
   bytes: Uint8Array,
@@ -191,11 +191,11 @@ export class EntryWriter {
 }
 
 /**
- * Decodes records. The entries' data are views of `bytes`: copy them to keep them.
- * `isAlreadyVerified` skips the checksums, for records that this process has already verified.
- *
+ * Decodes records. Each entry's data is a view of `bytes`, so copy any data that must outlive
+ * `bytes`. `isAlreadyVerified` skips the checksums, for records that this process has already
+ * verified.
  * @throws DecodeError if a record is incomplete (`truncated`), has a field out of range
- *   (`badField`), or fails its checksum (`badChecksum`).
+ * (`badField`), or fails its checksum (`badChecksum`).
  */
 export function decodeEntries(bytes: Uint8Array, isAlreadyVerified = false): LogEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -47,9 +47,9 @@ export function isClientReply(message: WireMessage): message is ClientReply {
  * Encodes `message` as a frame: length prefix and body (docs/reference/protocol.md). The caller
  * owns the bytes. Field ranges are validated by the receiver, not here. Human-readable text is
  * truncated to its limit.
- *
- * @throws EncodeError if the body exceeds `FRAME_BODY_MAX_BYTES` (`HELLO_BODY_MAX_BYTES` for a
- *   Hello or HelloRefused) or its limit on values, or an entry cannot be encoded.
+ * @throws EncodeError if the body is larger than `FRAME_BODY_MAX_BYTES` (`HELLO_BODY_MAX_BYTES` for
+ * a Hello or HelloRefused), has too many MessagePack values, or has a log entry that cannot be
+ * encoded.
  */
 export function encodeFrame(message: WireMessage): Uint8Array {
   const isFirstFrame = message.type === "Hello" || message.type === "HelloRefused";
@@ -67,10 +67,10 @@ export function encodeFrameFor(request: ClientRequest, requestLevel: number): Ui
 }
 
 /**
- * Passes the bytes of {@link encodeFrame} to `onPart` in parts, and returns their total size. A large
- * binary field is passed without a copy, and must not be modified afterwards. Not for the first
- * frame of a connection. `requestLevel` is the receiver's, as for {@link encodeFrameFor}.
- *
+ * Encodes `message` like {@link encodeFrame}, but passes the frame to `onPart` in parts and returns
+ * its total size. A large binary field is passed without a copy, and must not be modified
+ * afterwards. Do not use this for the first frame of a connection. See {@link encodeFrameFor} for
+ * `requestLevel`.
  * @throws EncodeError like {@link encodeFrame}.
  */
 export function encodeFrameParts(message: WireMessage, onPart: PartSink, requestLevel = 0): number {

@@ -10,7 +10,10 @@ import { asLeaseId } from "./records.ts";
 export interface PackedRecords {
   /** The key and then the value of each record, without gaps. */
   readonly bytes: Uint8Array;
-  /** For each record: key length, value length, createRevision, modRevision, version, lease. */
+  /**
+   * Six consecutive items per record: key length, value length, createRevision, modRevision,
+   * version and lease.
+   */
   readonly columns: readonly (number | LeaseId | null)[];
 }
 

@@ -34,7 +34,7 @@ export function asLeaseId(value: unknown, field: string): LeaseId {
   return value;
 }
 
-/** A member of the enumeration `enumValues`, encoded as its index. */
+/** Creates a decoder for an enum value that is encoded as its index in `enumValues`. */
 export function enumFromIndex<T extends string>(enumValues: readonly T[]): Check<T> {
   return (value, field) => {
     const word = typeof value === "number" ? enumValues[value] : undefined;
@@ -47,7 +47,7 @@ export const asLeaseIdOrNull: Check<LeaseId | null> = orNull(asLeaseId);
 const asSortOrder = enumFromIndex(SORT_ORDERS);
 const asSortTarget = enumFromIndex(SORT_TARGETS);
 
-/** A record is an array: key, createRevision, modRevision, version, value, lease|nil. */
+/** Encodes a record as an array. The last element is nil if the key has no lease. */
 export function recordFields(record: KeyRecord): unknown[] {
   const { key, createRevision, modRevision, version, value, lease } = record;
   return [key, createRevision, modRevision, version, value, lease];
@@ -75,7 +75,10 @@ export function asRecords(value: unknown, field: string): KeyRecord[] {
  */
 export const RECORD = t.custom("record", asRecord, recordFields);
 
-/** An event is an array: 0 for a put or 1 for a delete, the record, the previous record|nil. */
+/**
+ * Encodes an event as `[type, record, previous record or nil]`. The type is 0 for a put and 1 for a
+ * delete.
+ */
 function eventFields({ type, kv, prevKv }: WatchEvent): unknown[] {
   return [type === "put" ? 0 : 1, recordFields(kv), prevKv === null ? null : recordFields(prevKv)];
 }

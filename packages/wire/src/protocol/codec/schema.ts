@@ -16,9 +16,10 @@ export interface Field<T> {
   /** The structures that the label refers to. */
   readonly layouts?: readonly Layout[];
   /**
-   * The wire value that means the same as omitting the field, such as 0 or false. A required field
-   * does not have this property at all. A field that may be omitted but has no such value has
-   * `absent: undefined`.
+   * The wire value that means the same as omitting the field, such as 0 or false. It is undefined
+   * if an optional field has no such value.
+   * The presence of this property is what allows a field to be omitted, so required fields do not
+   * define it.
    */
   readonly absent?: unknown;
   encode(this: void, value: T): unknown;
@@ -48,8 +49,9 @@ export interface Codec<M> {
   readonly code: number;
   readonly schema: Schema;
   /**
-   * Returns a new array that begins with `code`; the caller may modify it. Do not nest a large
-   * binary field: only the last one at the array's top level is sent without a copy.
+   * Returns a new array that begins with `code`; the caller may modify it. Keep a large binary
+   * field at the top level of the array, because only the last top-level binary field is sent
+   * without a copy.
    * @param requestLevel The receiver's protocol feature version, which may allow a shorter
    * encoding.
    */
@@ -202,12 +204,12 @@ export const flag = optional(boolean as Field<true>, false);
 /** Like {@link flag}, but any value other than true is read as missing instead of rejected. */
 export const laxFlag = decodedBy(flag, (value) => (value === true ? true : undefined));
 
-/** Also reads nil as a missing field. */
+/** Wraps `field` so that MessagePack's nil is decoded as if the field were missing. */
 export function orNil<F extends Field<unknown>>(field: F): F {
   return { ...field, decode: (value, name) => field.decode(value ?? undefined, name) };
 }
 
-/** Also reads an empty list as a missing field. */
+/** Wraps `field` so that an empty list is decoded as if the field were missing. */
 export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]> {
   return decodedBy(field, (value, name) => {
     const values = field.decode(value, name);
@@ -221,6 +223,7 @@ export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]
  */
 type FieldNamer = (parent: string, key: string, at: number) => string;
 const NAME_BY_KEY: FieldNamer = (parent, key) => `${parent}.${key}`;
+/** Reports an error in a field under the name of the enclosing structure, without the field's key. */
 export const NAME_AS_PARENT: FieldNamer = (parent) => parent;
 
 /** An object that is sent as the array of its fields. Further elements are ignored. */

@@ -1,13 +1,13 @@
 /*
  * A transaction is encoded as one flat array, so the protocol's depth limit does not limit nesting.
- * Each step is an array that begins with its kind. A `txn` step holds the numbers of compares,
- * `success` steps and `failure` steps that follow it. A nested transaction's steps are inlined.
+ * Its items, called steps, are the arrays shown below. A `txn` step is followed by its compares,
+ * its `success` operations and its `failure` operations. A nested transaction's steps are inlined.
  *
- *   compare      target, result, key, rangeEnd, operand
- *   put          0, key, value, lease|nil, ignoreValue, ignoreLease, prevKv
- *   range        1, and the twelve fields of a selection
- *   deleteRange  2, key, rangeEnd, prevKv
- *   txn          3, compares, steps of success, steps of failure
+ *   compare      [target, result, key, rangeEnd, operand]
+ *   put          [PUT, key, value, lease or null, ignoreValue, ignoreLease, prevKv]
+ *   range        [RANGE, ...the twelve fields of a `RangeSelection`]
+ *   deleteRange  [DELETE_RANGE, key, rangeEnd, prevKv]
+ *   txn          [TXN, compare.length, success.length, failure.length]
  */
 import { transactionDepth, transactionFrameValues } from "../limit-table.ts";
 import type {
@@ -187,10 +187,10 @@ function readOperation(steps: StepReader, depth: number): Operation {
 /**
  * Encodes a transaction's responses as one flat array of steps, like the transaction itself. The
  * steps are:
- * - put: 0, prevKv|nil
- * - range: 1, records, count, more
- * - deleteRange: 2, deleted, records
- * - txn: 3, succeeded, the number of responses that follow
+ * - put: [PUT, prevKv or null]
+ * - range: [RANGE, kvs, count, more]
+ * - deleteRange: [DELETE_RANGE, deleted, prevKvs]
+ * - txn: [TXN, succeeded, responses.length], followed by the steps of those responses
  */
 export function answerFields(answer: TransactionAnswer): unknown[][] {
   const steps: unknown[][] = [];

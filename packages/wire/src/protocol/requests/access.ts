@@ -53,8 +53,8 @@ export const ActAs = define(
     address: t.address,
     /**
      * When the caller's certificate was issued. Present only if the store has no record of the
-     * certificate. A restore loses the records of certificates issued after the backup, so such a
-     * certificate is accepted if this time lies between the backup and the restore.
+     * certificate. A restored cluster lacks the records of certificates issued between the backup
+     * and the restore. It accepts a certificate without a record if it was issued in that period.
      */
     issuedAtMs: t.optional<number | undefined>(t.integer, null),
   }),

@@ -20,7 +20,10 @@ export const OpenBackup = define(
   message("OpenBackup", 0x90, {
     /** If true, the node does not first confirm that its state is current, and so needs no quorum. */
     isStale: t.boolean,
-    /** Leaves out the old values of keys, which only the replay of later log entries needs. */
+    /**
+     * Leaves out the old values of keys. They are needed only if later log entries will be replayed
+     * on top of the backup.
+     */
     omitsHistory: t.flag,
   }),
   message("OpenBackupReply", 0x98, {
@@ -62,11 +65,11 @@ export type CloseBackupRequest = RequestOf<typeof CloseBackup>;
 export type CloseBackupReply = ReplyOf<typeof CloseBackup>;
 
 /**
- * A position in the log, with enough detail to tell diverged histories of a cluster apart. Index
- * and term alone are not enough: if all disks are rolled back, the cluster reuses the same indexes
- * and terms for different entries. So the position also has a revision and an epoch that the reader
- * has seen, at this entry or later. An epoch is one leader's period in office, identified by a
- * number and a random id.
+ * A position in the log, with enough detail to tell a cluster's diverged histories (lineages)
+ * apart. Index and term alone are not enough: if all disks are rolled back, the cluster reuses them
+ * for different entries. So the position also has a revision and an epoch that the reader has seen.
+ * These two may come from a later entry than `index`. An epoch is one leader's period in office,
+ * identified by a number and a random id.
  */
 export interface LineagePosition extends t.Of<typeof POSITION> {}
 const POSITION = t.map("position", {
@@ -105,7 +108,10 @@ const SUMMARY = t.map("summary", {
 export const ReadEntries = define(
   { ...BACKUP_REQUEST_RULES, capability: LARGE_REVISIONS_CAPABILITY },
   message("ReadEntries", 0x93, {
-    /** Null requests no entries, only the node's position. */
+    /**
+     * The position after which to read. If null, the reply has no entries, and only reports the
+     * node's position.
+     */
     after: t.nullable<LineagePosition>(POSITION),
   }),
   message("ReadEntriesReply", 0x9b, {

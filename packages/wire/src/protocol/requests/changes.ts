@@ -13,13 +13,14 @@ const HISTORY_REQUEST_RULES = {
 /** The pagination cursor of a History request. It is opaque to clients. */
 export interface HistoryCursor extends t.Of<typeof CURSOR> {}
 const CURSOR = t.tuple("cursor", {
-  /**
-   * One revision can contain several changes. `sub` counts the changes of `revision` that come
-   * before the cursor.
-   */
+  /** The revision at which the next page starts. */
   revision: t.integer,
+  /** The cursor's offset among the changes of `revision` (etcd's sub-revision). */
   sub: t.integer,
-  /** The next key, while listing values that were written before the compaction revision. */
+  /**
+   * The key at which to continue. Set only while the listing is in the compacted part of the
+   * history.
+   */
   key: t.nullable(t.bytes),
 });
 
@@ -43,14 +44,14 @@ export const History = define(
     /** Maximum number of changes; 0 means as many as fit. */
     limit: t.integer,
     isOldestFirst: t.boolean,
-    /** The previous reply's `rest`, or null for the first page. */
+    /** The cursor that the previous reply returned in `rest`, or null for the first page. */
     cursor: t.nullable<HistoryCursor>(CURSOR),
   }),
   message("HistoryReply", 0x7b, {
     revision: t.integer,
     /**
-     * The compaction revision, or 0 if nothing is compacted. An older change is listed only if it
-     * wrote the value that its key still had at this revision.
+     * The compaction revision, or 0 if nothing is compacted. Older changes are no longer listed,
+     * except for the puts whose values were still current at the compaction revision.
      */
     compactRevision: t.integer,
     /** May be empty even if `rest` shows that more pages follow. */
@@ -78,9 +79,9 @@ export type RevisionAtRequest = RequestOf<typeof RevisionAt>;
 export type RevisionAtReply = ReplyOf<typeof RevisionAt>;
 
 /**
- * Opens the stream `requestId`, which delivers every change to a range of keys in order, without
- * gaps or duplicates. It ends with a Cancel, or with an ErrorReply `compacted` if undelivered
- * changes have been compacted.
+ * Opens a stream that delivers every change to a range of keys in order, without gaps or
+ * duplicates. The request's id identifies the stream. It ends with a Cancel, or with an ErrorReply
+ * `compacted` if undelivered changes have been compacted.
  */
 export const Watch = define(
   {
@@ -100,8 +101,8 @@ export const Watch = define(
     noPut: t.boolean,
     noDelete: t.boolean,
     /**
-     * If `startRevision` is 0, the watch starts after this revision, even if the node has not reached
-     * it yet.
+     * Used only if `startRevision` is 0. The watch then delivers nothing up to and including
+     * `minRevision`, even if the node is still behind that revision.
      */
     minRevision: t.integer,
     /**
@@ -125,7 +126,10 @@ export const Watch = define(
     /** The revision was too large for one message, and continues in the next. */
     isPart: t.boolean,
     events: EVENTS,
-    /** Further streams that get this same message. Absent means none. */
+    /**
+     * The request ids of other watches on this connection that get the same events. Absent means
+     * none.
+     */
     alsoFor: t.orEmpty(t.optional(t.list(t.integer))),
   }),
 );

@@ -31,8 +31,8 @@ export type StatusRequest = RequestOf<typeof Status>;
 export type StatusReply = ReplyOf<typeof Status>;
 
 /**
- * Asks the leader to transfer leadership to `target`, or to the most up-to-date voter if that is
- * null.
+ * Asks the leader to transfer leadership to `target`. If `target` is null, the most up-to-date
+ * voter is chosen.
  */
 export const MoveLeader = define(
   OPERATOR_REQUEST_RULES,
@@ -49,7 +49,7 @@ export type MoveLeaderReply = ReplyOf<typeof MoveLeader>;
 export const FinishUpgrade = define(
   { ...OPERATOR_REQUEST_RULES, capability: LARGE_REVISIONS_CAPABILITY },
   message("FinishUpgrade", 0xb0, {
-    /** Only check that it is possible. */
+    /** Only check whether the upgrade is possible. */
     dryRun: t.boolean,
   }),
   /** The two formats are equal if there was nothing to finish. */
@@ -144,8 +144,8 @@ export type ChangeMembersRequest = RequestOf<typeof ChangeMembers>;
 export type ChangeMembersReply = ReplyOf<typeof ChangeMembers>;
 
 /**
- * Opens the stream `requestId`: the node's state, its changes and its events
- * (docs/internals/peer-protocol.md).
+ * Opens a stream of the node's status, status changes and events. The stream is identified by this
+ * request's `requestId` (docs/internals/peer-protocol.md).
  */
 export const Subscribe = define(
   { answeredBy: "session", permission: "monitor", effect: "read", reply: "stream" },

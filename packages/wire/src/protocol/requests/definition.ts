@@ -2,11 +2,11 @@ import * as t from "../codec/schema.ts";
 import type { Hello } from "../hello.ts";
 
 /**
- * What serves a request.
- * - `session`: the code that handles the client's connection, on any node.
- * - `anyNode`: the node that receives the request.
- * - `anyMember`: the same, but a removed node rejects the request.
- * - `leader`: only the leader, and not while it is stopping.
+ * Where a request is answered.
+ * - `session`: on any node, by the code that handles the client's connection.
+ * - `anyNode`: on whichever node receives the request.
+ * - `anyMember`: like `anyNode`, except that a node removed from the cluster rejects the request.
+ * - `leader`: only on the leader, and not while it is stopping.
  */
 export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
 
@@ -61,13 +61,16 @@ export interface RequestRules<Answerer = AnsweredBy, RequiredPermission = Permis
   readonly capability?: string;
   /**
    * For a request type added after release 0.3.0: the lowest `requestLevel` that supports it. A
-   * node's `requestLevel` is the version of the client protocol features that it implements. For a
-   * new request type, use the current `REQUEST_LEVEL` plus one.
+   * node announces its `requestLevel` in its `Hello`, as a version number for the set of requests
+   * that it knows. For a new request type, use the current `REQUEST_LEVEL` plus one.
    */
   readonly level?: number;
 }
 
-/** Whether the node that sent `hello` knows a request. If not, it would close the connection. */
+/**
+ * Whether the node that sent `hello` supports a request type. A node closes the connection if it
+ * receives a type that it does not support.
+ */
 export function knowsRequest(hello: Hello, { capability, level = 0 }: RequestRules): boolean {
   if (level > 0 && level > (hello.requestLevel ?? 0)) return false;
   return capability === undefined || hello.capabilities.includes(capability);

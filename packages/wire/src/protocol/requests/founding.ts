@@ -49,7 +49,10 @@ export type FoundReply = ReplyOf<typeof Found>;
 export const Upload = define(
   { ...ADMIN_STEP_RULES, capability: RESTORE_CAPABILITY },
   message("Upload", 0x82, {
-    /** The reservation's ballot. Send this request only once every founder has accepted it. */
+    /**
+     * The ballot number of the `reserve` step of {@link Found}. Upload only after every founder has
+     * accepted that step.
+     */
     ballot: t.integer,
     /** Position in the backup file. The node ignores a chunk that is not the next one. */
     offset: t.integer,
@@ -82,7 +85,7 @@ export const Join = define(
     /** The member id: the node's configured name plus a unique suffix. */
     id: t.identifier,
     address: t.address,
-    /** Whether it may replace an unresponsive member of the same name. */
+    /** Whether the joining node may replace an unresponsive member of the same name. */
     mayReplace: t.boolean,
     /** Echoes `staysLearner` of the reply that admitted the node. False until then. */
     staysLearner: t.boolean,
@@ -137,9 +140,9 @@ export const ReadCopy = define(
   message("CopyReply", 0xa9, {
     /** Null while the copy is being written. */
     sizeBytes: t.nullable(t.integer),
-    /** Bytes processed for the copy so far, which show that the node makes progress. */
+    /** Bytes processed so far to build the copy. A rising number shows that the node is not stuck. */
     workedBytes: t.integer,
-    /** Empty at the end of the file, and while it is being written. */
+    /** The chunk. Empty at the end of the file, and while the file is still being written. */
     data: t.bytes,
   }),
 );

@@ -5,7 +5,8 @@ import { define, message, type RequestOf } from "./definition.ts";
 
 const RULES = { answeredBy: "leader", permission: "user", effect: "read" } as const;
 /**
- * Here `session` means the node's handler of the connection, not a client session. `open` means
+ * The rules for requests about the connection itself. `answeredBy: "session"` means that the node's
+ * connection handler serves them, and is unrelated to client sessions. `permission: "open"` means
  * that no login is needed.
  */
 const CONNECTION_RULES = { answeredBy: "session", permission: "open", effect: "read" } as const;
@@ -17,8 +18,8 @@ const REPLY = message("SessionReply", 0x35, {
   /** The session expires after being idle for this long. 0 means that it has ended. */
   ttlMs: t.number,
   /**
-   * Whether the cluster runs an application state machine, and sessions deduplicate its Apply
-   * requests.
+   * True if the cluster runs a user-supplied state machine, and the session also deduplicates the
+   * commands (Apply requests) sent to that machine.
    */
   coversCommands: t.flag,
 });

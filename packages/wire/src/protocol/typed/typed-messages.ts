@@ -19,18 +19,21 @@ import { flatten, type FlattenOptions, unflatten } from "./value-cells.ts";
 const MAGIC = Buffer.from("\u00C1QTA1", "latin1");
 const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
 const CALL_NAME_PATTERN = /^[\w.:/-]{1,64}/u;
+/** A value is flattened to a list of items, called cells. This many go into one MessagePack frame. */
 const CELLS_PER_FRAME = 1024;
 const INPUT_PREVIEW_MAX_BYTES = 4096;
 
 /**
- * The key of the method with which a typed application validates a command before it is proposed.
- * The method returns the bytes to append to the log. Other applications do not have it.
+ * The symbol that names a typed application's validation method. The method checks (screens) a
+ * command before it is proposed, and returns the bytes to append to the log. Untyped applications
+ * have no such method.
  */
 export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");
 
 /**
- * The status of a typed application's reply. With `refused`, the reply's value is the refusal's
- * name and message. With `invalid` or `failed`, the value is an error message.
+ * The status of a typed application's reply. `refused` means that the application declined the
+ * call, and the reply's value holds the name and message of its error. With `invalid` or `failed`,
+ * the value is an error message.
  */
 export type TypedStatus = (typeof STATUSES)[number];
 

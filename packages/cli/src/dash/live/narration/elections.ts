@@ -18,9 +18,9 @@ import { firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
 type VoteReply = TraceEvent<MessageFact>;
 
 /**
- * Describes recent elections in sentences for the dashboard, which prefers the newest sentence. A
- * sentence's `recencyBonus` makes it count as newer by that many message delays, or as older if it
- * is negative.
+ * Describes recent elections in sentences for the dashboard. The dashboard prefers the newest
+ * sentence, and `recencyBonus` adjusts that ranking. Its unit is the time that one message takes to
+ * arrive: a sentence with a bonus of -12 counts as 12 message delays older than it is.
  */
 export function narrateElections(context: LiveContext): Narration[] {
   const { recentEvents, runningNodes } = context;

@@ -5,11 +5,11 @@ import { knownHoldersOf, type LiveContext, stateIfStillLeader } from "../live-co
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
 /**
- * Describes recent membership changes in sentences for the dashboard. The dashboard prefers the
- * newest sentence, and `recencyBonus` makes a sentence count as newer. A configuration entry's
- * `kind` is one of:
+ * Describes recent membership changes in sentences for the dashboard. When several sentences
+ * compete, the dashboard shows the newest. A `recencyBonus` gives a sentence priority by treating
+ * it as newer than it is. A configuration entry's `kind` is one of:
  * - `joint`: the joint configuration, C_old,new.
- * - `new`: the C_new that follows it.
+ * - `new`: the C_new that ends a joint configuration.
  * - `members`: any other configuration.
  */
 export function narrateMembership(context: LiveContext): Narration[] {

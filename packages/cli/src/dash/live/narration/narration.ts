@@ -15,9 +15,9 @@ export interface Narration {
   readonly text: string;
   readonly atMs: number;
   /**
-   * Makes the sentence count as more recent, or as older if negative. The unit is `messageDelayMs`,
-   * the time that a message takes between two nodes: a bonus of 2 adds two such delays to `atMs`.
-   * Default: 0.
+   * Added to `atMs` when the most recent sentence is chosen, so a positive bonus favours this
+   * sentence. The unit is `messageDelayMs`, the time that a message takes between two nodes. May be
+   * negative. Default: 0.
    */
   readonly recencyBonus?: number;
 }

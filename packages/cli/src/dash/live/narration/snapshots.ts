@@ -3,9 +3,9 @@ import { nodeIdsOf, type LiveContext, stateIfStillLeader } from "../live-context
 import { lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
 /**
- * The live view's sentences about snapshots that were recently taken, sent or installed. Sentences
- * are ranked by how recent they are, and `recencyBonus` makes a sentence count as newer by that
- * many message delays.
+ * The live view's sentences about snapshots that were recently taken, sent or installed. The view
+ * prefers the newest sentence, so `recencyBonus` raises a sentence's priority by making it count as
+ * newer. A bonus of 1 adds the time that a message takes between two nodes.
  */
 export function narrateSnapshots(context: LiveContext): Narration[] {
   const { recentEvents } = context;

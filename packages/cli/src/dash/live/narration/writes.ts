@@ -1,7 +1,8 @@
 /*
- * Narrates an entry from its append until it is committed or lost, through any number of terms.
- * Each `LiveEvent` carries its node's state after the event, so a node such as `leader` is
- * represented by its latest event.
+ * Describes, in sentences for the dashboard, what happens to a log entry from its append until it
+ * is committed or lost. That may span several terms.
+ * Each `LiveEvent` includes its node's state after the event. So a variable such as `leader` holds
+ * that node's latest event, and is used as the node's current state.
  */
 import { hasQuorum } from "@quorate/node/playback";
 import { formatList } from "../../../output/format-list.ts";
@@ -106,7 +107,7 @@ function acknowledges({ fact }: LiveEvent, index: number): boolean {
   return fact.message.matchIndex >= Math.max(index, fact.message.prevLogIndex + 1);
 }
 
-/** Why a leader has not committed its latest write yet. Null if it has. */
+/** Why a leader has not committed its latest write yet. Null if no write is pending. */
 export function pendingWriteText(leader: LiveEvent, context: LiveContext): string | null {
   const entry = pendingEntry(leader, context);
   if (entry === undefined) return null;
@@ -169,8 +170,8 @@ function inheritedCommitText(
 ): string {
   const firstIndexOfTerm =
     detail?.log.find((logEntry) => logEntry.term === after.term)?.index ?? Infinity;
-  // A lab scenario may disable the rule against committing older terms' entries by counting
-  // replicas (Raft §5.4.2), to show why it is needed.
+  // A teaching scenario of `quorate lab` may let the leader commit an older term's entry by
+  // counting replicas, to show why Raft forbids that (§5.4.2).
   return firstIndexOfTerm > (detail?.commitIndex ?? 0)
     ? `${nodeId} commits ${name} of term ${term} by counting its copies, with no entry of its own term on a majority. Raft forbids this.`
     : `A majority has entry ${firstIndexOfTerm} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;

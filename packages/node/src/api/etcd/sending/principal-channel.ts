@@ -7,10 +7,10 @@ import { SessionPool } from "./session-pool.ts";
 export type CallerContext = RequestContext & { caller: Caller };
 
 /**
- * Creates the context in which the node handles an etcd client's requests. The client's writes may
- * be batched with others into one log entry.
- * `onHistoryUpdate` receives the cluster's leadership history, which lets native clients detect a
- * restore. etcd clients have no use for that history, so the callback does nothing.
+ * Creates the context in which the node handles an etcd client's requests. `sharesEntries` lets the
+ * client's writes be batched with other writes into one log entry.
+ * `onHistoryUpdate` does nothing here. Quorate's own clients use such updates to detect that the
+ * cluster was restored from a backup, but etcd clients cannot.
  */
 export function contextFor(caller: Caller): CallerContext {
   return {
@@ -25,10 +25,10 @@ export function contextFor(caller: Caller): CallerContext {
 }
 
 /**
- * Resources shared by all etcd connections of one user. They are the sessions that deduplicate
- * writes and, on a follower, the connections that forward requests to the leader. Sharing matters
- * because Kubernetes alone opens over 60 connections, and a client of the JSON gateway may open one
- * for each request.
+ * Resources shared by all etcd connections of one principal (user). A channel holds the sessions
+ * that deduplicate writes and, on a follower, the connections that forward requests to the leader.
+ * Sharing matters because Kubernetes alone opens over 60 connections, and a client of the JSON
+ * gateway may open a connection for each request.
  */
 export class PrincipalChannel {
   readonly sessions: SessionPool;
@@ -54,7 +54,7 @@ export class PrincipalChannel {
     return this.#refCount === 0 && this.sessions.isEmpty;
   }
 
-  /** `caller` must have the channel's principal. */
+  /** `caller` must be the same principal that this channel was created for. */
   handle(request: UnaryRequest, caller: Caller, reply: (reply: ClientReply) => void): void {
     const context =
       request.type === "LeaseKeepAlive" ? this.#keepAliveContext : this.#requestContext;
@@ -63,8 +63,8 @@ export class PrincipalChannel {
   }
 
   /**
-   * Adds a reference to the channel. Each connection holds one. So does each request, because it
-   * may outlive its connection.
+   * Adds a reference to the channel. Each connection holds a reference. Each request also holds its
+   * own, because a request may outlive its connection.
    */
   retain(): void {
     this.#refCount += 1;

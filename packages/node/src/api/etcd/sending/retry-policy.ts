@@ -59,8 +59,9 @@ export class RetryPolicy {
   async awaitRetry(reply: ErrorReply): Promise<void> {
     const { clock } = this.#node;
     const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
-    // An `unauthenticated` attempt was never applied. Its reply says `unknown` only because an
-    // earlier attempt might have been, and `#mayHaveApplied` already tracks earlier attempts.
+    // An attempt that was refused as `unauthenticated` was not applied. Its outcome can still be
+    // `unknown`, because an earlier attempt may have been applied. `#mayHaveApplied` already tracks
+    // earlier attempts.
     if (isWrite && reply.outcome === "unknown" && reply.code !== "unauthenticated") {
       this.#mayHaveApplied = true;
     }
@@ -69,8 +70,9 @@ export class RetryPolicy {
     await new Promise<void>((resolve) => void clock.after(this.#pauseMs, resolve));
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
     const { isEnded, halfClosedRequestAtMs, needsOutcome = false } = this.#call;
-    // Do not retry if the client may have given up: it may have made newer writes elsewhere, which
-    // this write would overwrite.
+    // The client may have given up if its call has ended, or if it has half-closed its HTTP/1.1
+    // connection. Do not retry then: the client may have made newer writes elsewhere, which this
+    // write would overwrite.
     const clientMayBeGone = isEnded || (isWrite && halfClosedRequestAtMs !== null);
     if (clientMayBeGone && !(needsOutcome && this.#mayHaveApplied)) throw this.#toEtcdError(reply);
   }

@@ -12,10 +12,11 @@ import { traitsOf } from "../../../service/request-traits.ts";
 import { checkPermission } from "../../../service/access/permission-check.ts";
 
 /**
- * How long a write may still wait to be submitted if its client has closed the sending side of the
- * connection. Such a half-close is ambiguous. Some clients half-close right after each request and
- * still expect a reply, so the write gets a short time, for example to wait for a session. But the
- * client may also have timed out, so after this time the write is dropped.
+ * How long a write may stay unsubmitted if its client has half-closed the connection (closed its
+ * sending side). After this time, the write is dropped.
+ * The time is a compromise. Some clients half-close right after each request and still expect a
+ * reply, and their write may first have to wait for a session. Other clients half-close because
+ * they have timed out.
  */
 const HALF_CLOSED_WAIT_MS = 500;
 
@@ -40,9 +41,9 @@ export interface SenderOptions {
 }
 
 /**
- * Sends the native Quorate requests into which one etcd client's calls are translated. etcd's
- * clients do not retry writes, so this class retries for them. Writes go through a client session,
- * which makes each take effect only once.
+ * Sends requests to the cluster for one etcd client, after its calls have been translated to
+ * Quorate's native protocol. etcd's clients do not retry writes, so this class retries for them.
+ * Writes go through a client session, so a retried write takes effect only once.
  */
 export class Sender {
   /**

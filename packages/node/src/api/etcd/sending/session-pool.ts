@@ -3,7 +3,10 @@ import { LIMITS } from "@quorate/wire";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Call } from "../rpc.ts";
 
-/** Together, this many sessions allow 1,024 writes in flight. Further writes wait, in order. */
+/**
+ * The maximum number of sessions in a pool. Together they allow 1,024 writes in flight. Further
+ * writes wait, in order.
+ */
 const SESSIONS_MAX = 16;
 
 /**

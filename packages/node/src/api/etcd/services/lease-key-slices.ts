@@ -38,7 +38,7 @@ function grpcSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffe
   const frame = LeaseTimeToLiveResponse.frame({ keys: keys.slice(from, from + SLICE_KEYS) });
   if (from > 0) return frame.subarray(PREFIX_BYTES);
   const headFrame = LeaseTimeToLiveResponse.frame(head);
-  // Each key follows its tag, and a length of one or two bytes.
+  // In protobuf, each key is preceded by a one-byte field tag and a length of one or two bytes.
   const keysBytes = keys.reduce((sum, { length }) => sum + (length < 128 ? 2 : 3) + length, 0);
   headFrame.writeUInt32BE(headFrame.length - PREFIX_BYTES + keysBytes, 1);
   return Buffer.concat([headFrame, frame.subarray(PREFIX_BYTES)]);

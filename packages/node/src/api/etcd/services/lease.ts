@@ -23,7 +23,7 @@ const PENDING_KEEP_ALIVES_MAX = 1024;
 const LIST_ITEM_OVERHEAD_BYTES = 128;
 
 /**
- * A list of keys that takes more memory than this is encoded and sent in slices, one per event loop
+ * If a reply's list of keys exceeds this size, it is encoded and sent in slices, one per event loop
  * iteration.
  */
 const UNSLICED_MAX_BYTES: number = 4 * 1024 * 1024;

@@ -14,9 +14,9 @@ import { pemBlocks } from "@quorate/wire/net";
 import type { TlsCredentials } from "../../../security/tls-identity.ts";
 
 /**
- * Prepended to the claims before signing, so that a token's signature cannot pass for that of a TLS
- * handshake, or the reverse. The same key signs both, and a handshake's signed data never begins
- * with this prefix.
+ * Prepended to the claims before signing. The same key signs both tokens and TLS handshakes, and
+ * the data signed in a handshake never begins with this prefix. So a signature made for one purpose
+ * cannot be reused for the other.
  */
 const SIGNED_PREFIX = "quorate etcd token 1\0";
 const TOKEN_MAX_LENGTH = 12 * 1024;
@@ -27,8 +27,8 @@ export interface Claims {
   /** The password's version: the auth revision at which it was set. */
   readonly version: number;
   /**
-   * Identifies the cluster's latest restore or recovery. It is needed because, after a restore or
-   * recovery, the same `version` may belong to another password.
+   * The id of the cluster's latest restore or recovery. Either operation can roll back the auth
+   * revision, so `version` alone might later match a different password.
    */
   readonly origin: OriginId | null;
   /** In ms since 1970. */
@@ -37,7 +37,7 @@ export interface Claims {
 
 /** A well-formed token. Nothing in it is verified. */
 export interface ParsedToken {
-  /** DER, from the leaf upwards. */
+  /** The issuing node's certificate, followed by any intermediate CAs. All are in DER. */
   readonly chain: readonly Buffer[];
   /** The claims, if the holder of `publicKey` has signed them. */
   verifyClaims(publicKey: KeyObject): Claims | null;

@@ -17,7 +17,10 @@ export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
  * etcd. This is needed because some clients never log in again.
  */
 export const TOKEN_IDLE_MS = 300_000;
-/** Tokens are cached by digest, so the cache takes about 2 MiB however long they are. */
+/**
+ * The cache stores each token's digest instead of its text, so a full cache takes about 2 MiB
+ * regardless of token length.
+ */
 const CACHED_TOKENS_MAX = 4096;
 
 export interface TokensOptions {
@@ -37,8 +40,8 @@ interface VerifiedToken extends Claims {
   /** The earliest expiry time among the certificates in the token's chain. */
   readonly chainExpiresAtMs: number;
   /**
-   * The TLS credentials that the token was verified against. It is verified again when they are
-   * replaced, since the CAs or revocation lists may have changed.
+   * The TLS credentials that the token was verified against. When the node loads new credentials,
+   * the token is verified again, since the CAs or revocation lists may have changed.
    */
   readonly verifiedWith: TlsCredentials;
   /** When a trusted CA next becomes valid or expires. The token is then verified again. */
@@ -56,7 +59,7 @@ export class Tokens {
   /** Roughly in the order of last use. */
   readonly #cache = new Map<string, VerifiedToken>();
   readonly #trustChecks = new WeakMap<TlsCredentials, TrustCheck>();
-  /** Caches the latest digest, because each call looks up its token several times in a row. */
+  /** Caches the latest digest, because each RPC looks up its token several times in a row. */
   #lastDigest = { token: "", digest: "" };
 
   constructor(options: TokensOptions) {
@@ -81,8 +84,8 @@ export class Tokens {
   }
 
   /**
-   * The token's user. Null unless the token is unexpired, and a current member issued it since the
-   * cluster's last restore or recovery.
+   * Returns the token's user, or null if the token is invalid. A valid token has not expired, and
+   * was issued by a current member after the cluster's last restore or recovery.
    */
   principalOf(token: string): Principal | null {
     const { members, origin, wallMs } = this.#options;

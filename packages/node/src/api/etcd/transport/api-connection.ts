@@ -47,7 +47,7 @@ type UnsentKind = "reply" | "stream";
 interface ConnectionCall {
   readonly name: MethodName;
   readonly isBeingProcessed: boolean;
-  /** Whether the call may stay open indefinitely: it is a stream, or waits for a lock. */
+  /** Whether the call is open-ended: it is a stream, or waits for a lock. */
   readonly mayRunIndefinitely: boolean;
   cancel(): void;
   onWritable(): void;
@@ -84,6 +84,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   sendGoaway: (() => void) | null = null;
   /** Null for HTTP/1.1. */
   limits: SessionLimits | null = null;
+  /** The number of open calls that may run indefinitely. */
   openEndedCallCount = 0;
   /** Whether the client has closed its side. Only for HTTP/1.1. */
   isHalfClosed = false;
@@ -137,7 +138,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#unsentBytes.stream >= CONGESTED_BYTES;
   }
 
-  /** Whether the connection is charged to the memory budget. */
+  /** Whether the connection is admitted, which means that its memory is charged to the budget. */
   get isAdmitted(): boolean {
     return this.socket.isAdmitted;
   }
@@ -150,6 +151,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.socket.isAuthenticated ? this.account.owner.name : "strangers";
   }
 
+  /**
+   * `served` while the node is working on a call, `open` if all calls are waiting for the client,
+   * and `idle` if there are no calls.
+   */
   get activity(): UnauthenticatedConnection["activity"] {
     for (const call of this.calls) if (call.isBeingProcessed) return "served";
     return this.calls.size > 0 ? "open" : "idle";
@@ -363,8 +368,8 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   }
 
   /**
-   * Ignores unsent stream bytes, so that a stream that the client does not read cannot block its
-   * unary calls.
+   * Whether there is room for more unary replies. Unsent stream data does not count, so a client
+   * that stops reading a stream still gets replies to its unary calls.
    */
   #canSendReplies(): boolean {
     return this.#unsentBytes.reply < CONGESTED_BYTES;

@@ -1,11 +1,10 @@
 /*
- * Two of etcd's Go clients send an invalid `:authority`, and node:http2 resets such a stream. No
- * option turns that check off. Version 3.4 sends a URL, on connections that it opens for one call.
- * Version 3.5.0 sends `#initially=[ENDPOINTS]` in every call.
- *
- * Once node:http2 has a socket, its bytes can no longer be rewritten, and relaying them through
- * JavaScript is slower. So the first request is read beforehand, to decide whether node:http2 gets
- * the socket itself or a relay that repairs every request.
+ * Two versions of etcd's Go client send an invalid `:authority` header. Version 3.4 sends a URL,
+ * but only on connections that carry a single call. Version 3.5.0 sends `#initially=[ENDPOINTS]` in
+ * every call. node:http2 resets such streams, and has no option to accept them.
+ * Once node:http2 owns a socket, incoming bytes can no longer be rewritten. A relay in JavaScript
+ * can rewrite them, but is slower. So this module reads and repairs the first request itself. It
+ * then gives node:http2 a relay if later requests need repair too, and otherwise the socket.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
@@ -22,10 +21,10 @@ const BUFFERED_MAX_BYTES = 128 * 1024;
 const ACK_WAIT_MS = 1000;
 
 /**
- * Prepares the paused `socket` for node:http2, repairing an invalid `:authority`. Calls `onReady`,
- * now or later, with the stream that node:http2 should use: `socket` itself or a relay. Does not
- * call it if the socket closes first. Returns a function that ends the wait and calls `onReady` at
- * once.
+ * Prepares the paused `socket` for node:http2, repairing an invalid `:authority`. This may require
+ * waiting for the client's first request. `onReady` then gets the stream that node:http2 should
+ * use: `socket` itself or a relay. It may be called synchronously, and is never called if the
+ * socket closes first. Returns a function that stops waiting and calls `onReady` at once.
  */
 export function repairAuthority(
   socket: Socket,
@@ -76,9 +75,9 @@ export function repairAuthority(
 }
 
 /**
- * A SETTINGS frame that allows `maxConcurrentStreams` concurrent streams. It does not enlarge the
- * flow-control window: node:http2 never sees this frame, so the client would send more than
- * node:http2 allows.
+ * A SETTINGS frame that allows `maxConcurrentStreams` concurrent streams. It keeps the default
+ * flow-control window, because node:http2 never sees this frame. With a larger window, the client
+ * would send more than node:http2 allows.
  */
 function settingsFrame(maxConcurrentStreams: number): Buffer {
   const frame = Buffer.of(0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0);

@@ -26,8 +26,9 @@ export class ClientSocket implements TrackedConnection {
    */
   owner: () => Owner = () => ({ kind: "stranger", name: "" });
   /**
-   * Whether the node is working on one of the connection's calls. For an unauthenticated client
-   * that is typically a login, during which the listener does not count the socket as idle.
+   * Whether a login may be in progress, in which case the listener does not count the socket as
+   * idle. True while the node works on any call of this connection, because an unauthenticated
+   * client's call is typically a login.
    */
   isLoggingIn: () => boolean = () => false;
 

@@ -45,9 +45,8 @@ export class ConnectionAccounts {
   }
 
   /**
-   * Reassigns each caller's account under the current access policy. Returns the first
-   * authenticated user, or null if there is none. An unauthenticated caller's owner has the kind
-   * `stranger`.
+   * Updates the owner of each caller's account according to the current access policy. Returns the
+   * first owner that is authenticated (not a `stranger`), or null if there is none.
    */
   updateOwners(): Owner | null {
     let firstUser: Owner | null = null;
@@ -86,10 +85,9 @@ export class ConnectionAccounts {
     connectionAccount.changeOwner(owner);
     const { connectionBytes } = this.#options;
     const { connections, watches, waiters } = connectionAccount.user.usage;
-    // A user's requests in progress may have filled the budget. They finish soon, so they must not
+    // The budget may be full of this user's running requests. Those finish soon, so they must not
     // keep the user from connecting. The connection may therefore use the budget's emergency
-    // reserve, as long as the user's long-lived memory stays within the per-user limit,
-    // `largestBytes`.
+    // reserve, as long as the user's long-lived memory stays within `largestBytes`.
     const mayUseReserve =
       connections + watches + waiters + connectionBytes <= connectionAccount.largestBytes;
     return this.#connectionCharge.trySet(

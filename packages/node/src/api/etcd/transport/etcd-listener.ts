@@ -23,12 +23,16 @@ const HTTP2_PREFACE_START = "PRI";
  */
 const KEEP_ALIVE_MS = 30_000;
 
-/** This many sockets may exceed the limit on connections while their users are being identified. */
+/**
+ * The connection limit may be exceeded by this many sockets, so that new clients can still identify
+ * themselves when the port is full.
+ */
 const SPARE_SOCKETS = 32;
 
 /**
- * The reply to a native Quorate client that connects to this port by mistake. It uses an error code
- * that released clients know, so they print its text.
+ * The reply to a native Quorate client that connects to this port by mistake. It reuses the error
+ * code `protocolVersion`, because existing clients know that code and print the accompanying
+ * message.
  */
 const WRONG_PORT_REFUSAL: HelloRefused = {
   type: "HelloRefused",
@@ -46,7 +50,10 @@ export interface EtcdListenerOptions {
   readonly greetingTimeoutMs: number;
   /** The ALPN names, in order of preference. */
   readonly protocols: () => readonly string[];
-  /** `refusal` is the reply to every request, if the client is not admitted. */
+  /**
+   * Called for each new client. If the client is not admitted, `refusal` is the error with which to
+   * answer all its requests.
+   */
   onClient(client: ClientSocket, isHttp2: boolean, refusal: HelloRefused | null): void;
 }
 
@@ -72,8 +79,9 @@ export class EtcdListener implements Listener {
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
     // New sockets are not charged to the memory budget yet, so limit their number instead. Allow as
-    // many as would fit in `budget.strangers`, the memory pool for unauthenticated clients. One
-    // host may use 5/8 of that pool, so with TLS one host may also open 5/8 of these sockets.
+    // many as would fit in `budget.strangers`, the memory pool for unauthenticated clients. With
+    // TLS, limit each remote host to 5/8 of these sockets, which matches its maximum share of that
+    // pool.
     const bytesPerConnection = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
     const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytesPerConnection));
     this.#unauthenticated = new UnauthenticatedSockets({
@@ -199,10 +207,10 @@ export class EtcdListener implements Listener {
         stream.destroy();
         return;
       }
-      // Hand the socket to the HTTP server on the next tick. If this chunk filled the stream's
-      // buffer, Node.js stops reading from the socket once this `data` handler returns. A `read()`
-      // that the server called before then would stay pending, and nothing would start reading
-      // again.
+      // Hand the socket to the HTTP server on the next tick, not now. If this chunk filled the
+      // stream's buffer, Node.js stops reading from the socket after this `data` handler returns.
+      // The server's first `read()` restarts the reading, but only if it comes after that stop. An
+      // earlier `read()` would stay pending forever.
       process.nextTick(
         done,
         firstBytes.toString("latin1", 0, HTTP2_PREFACE_START.length) === HTTP2_PREFACE_START,

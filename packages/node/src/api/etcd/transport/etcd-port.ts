@@ -114,8 +114,8 @@ export class EtcdPort {
     this.listener = new EtcdListener({
       ...options,
       security: () => this.#security,
-      // HTTP/2 is refused until the node serves. Prefer HTTP/1.1 until then, so that a health probe
-      // that offers both gets an answer.
+      // HTTP/2 is refused until the node is serving. Prefer HTTP/1.1 until then, so that a health
+      // probe that supports both protocols gets an answer.
       protocols: () => (this.#serving === null ? ["http/1.1", "h2"] : ["h2", "http/1.1"]),
       onClient: (...client) => this.#accept(...client),
     });

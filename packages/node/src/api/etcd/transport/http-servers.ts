@@ -1,4 +1,7 @@
-/* Node's two HTTP servers, on sockets that the port has already accepted. */
+/*
+ * Runs the HTTP/1 and HTTP/2 servers of Node.js. They do not listen themselves, but are handed
+ * sockets that the etcd API's listener has accepted.
+ */
 import type { IncomingHttpHeaders, Server } from "node:http";
 import type { ServerHttp2Stream, ServerOptions } from "node:http2";
 import type { Duplex } from "node:stream";
@@ -19,15 +22,15 @@ import { headerMemoryBytes } from "./encoding/metadata.ts";
 import { SessionLimits } from "./session-limits.ts";
 
 /**
- * The extra memory of a connection whose bytes are relayed through JavaScript: the size of one
- * socket read. `repairAuthority` relays a connection to correct the invalid `:authority` header
- * that some of etcd's Go clients send.
+ * Some of etcd's Go clients send an invalid `:authority` header. To correct it, `repairAuthority`
+ * relays the connection's bytes through JavaScript. This is the extra memory that the relay needs:
+ * the size of one socket read.
  */
 const AUTHORITY_RELAY_BYTES = 64 * 1024;
 
 /**
- * A raw GOAWAY frame, for a connection not yet handed to node:http2. It reports no error, and that
- * no call was started.
+ * A raw GOAWAY frame, for a connection not yet handed to node:http2. Its error code is NO_ERROR.
+ * Its last stream id is 0, which tells the client that no call was started.
  */
 const GOAWAY_FRAME = Buffer.from("0000080700000000000000000000000000", "hex");
 

@@ -15,16 +15,17 @@ export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 /** The size limit for a message in JSON, where bytes are base64. */
 export const JSON_MAX_BYTES: number = LIMITS.jsonMessageBytes.value;
 /**
- * The size limit for a login, and for any message from an unauthenticated caller. A watch request
- * with the longest keys fits.
+ * The size limit for a login, and for any message from an unauthenticated caller. It is large
+ * enough for a watch request whose keys have the maximum length.
  */
 export const ANONYMOUS_MESSAGE_MAX_BYTES: number = LIMITS.anonymousMessageBytes.value;
+/** The maximum number of protobuf fields in a request, including those of nested messages. */
 export const FIELDS_MAX: number = LIMITS.grpcFields.value;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
 /**
- * Open calls per connection, apart from streams and waits for locks. An HTTP/2 client queues
- * further ones.
+ * The maximum number of open calls per connection. Streaming calls, and calls that wait for a lock,
+ * do not count. An HTTP/2 client queues the calls beyond this limit.
  */
 export const CALLS_MAX: number = LIMITS.openCalls.value;
 /**
@@ -100,8 +101,8 @@ export const FRAME_LIMITS = {
 
 /**
  * Limits on overhead: the bytes that a client sends besides request bodies, such as headers and
- * pings. A connection earns credit for the overhead that normal use needs, with each call and as
- * time passes.
+ * pings. Normal use needs some overhead, so each connection has an allowance of bytes, called its
+ * credit. The credit grows with each call, and as time passes.
  */
 export const OVERHEAD_LIMITS = {
   /**

@@ -2,11 +2,11 @@ import { LIMITS } from "@quorate/wire";
 import type { Clock, Timer } from "../../../ports/clock.ts";
 
 /**
- * This long before its login deadline, a client is told to use a new connection. It can then switch
- * without a failed call.
+ * How long before its login deadline a client is told to use a new connection. The notice lets the
+ * client switch without a failed call.
  */
 const RECONNECT_NOTICE_MS = 5000;
-/** For this long after it opens, a connection is not evicted in favor of a newer one. */
+/** A connection younger than this is not evicted in favor of a newer one. */
 const EVICTION_GRACE_MS = 1000;
 /**
  * The extended deadline for a login that is waiting for a busy node, since that delay is not the
@@ -15,7 +15,7 @@ const EVICTION_GRACE_MS = 1000;
 const LOGIN_IN_PROGRESS_MAX_MS = 60_000;
 
 export interface UnauthenticatedConnection {
-  /** The name of its host. */
+  /** The name of the client's host. */
   readonly hostName: string;
   /**
    * What the connection's calls are doing:
@@ -31,9 +31,9 @@ export interface UnauthenticatedConnection {
   readonly isAdmitted: boolean;
   /** Charges the connection to the memory budget. Returns false if the budget is full. */
   tryAdmit(): boolean;
-  /** Closes it now, and tells the client which calls it can retry. */
+  /** Closes the connection now, and tells the client which calls are safe to retry. */
   evict(): void;
-  /** Tells the client to start no more calls here. */
+  /** Tells the client to start no more calls on this connection. */
   requestReconnect(): void;
   disconnect(): void;
 }

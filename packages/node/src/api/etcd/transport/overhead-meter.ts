@@ -9,8 +9,8 @@ import { OVERHEAD_LIMITS } from "./limits.ts";
 
 /**
  * Measures one connection's overhead: the bytes that the client sends besides request bodies. Some
- * overhead is normal, so the client earns an allowance, called credit, with each call, with each
- * response byte, and over time.
+ * overhead is normal, so the client has an allowance, called credit. The credit grows with each
+ * call, with each response byte, and over time.
  */
 export class OverheadMeter {
   /**
@@ -20,7 +20,10 @@ export class OverheadMeter {
   recentBytes = 0;
   readonly #socket: Pick<Socket, "bytesRead" | "bytesWritten">;
   #allowedBytes = 0;
-  /** The socket's `bytesRead` at the last check, plus the request body bytes since then. */
+  /**
+   * The part of the socket's `bytesRead` that is not new overhead: its value at the last check,
+   * plus the request body bytes since then.
+   */
   #countedBytes = 0;
   #lastCheckAtMs: number;
 
@@ -74,10 +77,11 @@ interface PolledConnection {
 type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", number>>;
 
 /**
- * Polls connections with one timer, and disconnects those with too much overhead. Each may exceed
- * its credit by `maxBytes`. A client could multiply its credit by making more calls or opening more
- * connections, so the connections of one user also share the limit `sharedMaxBytes`, which ignores
- * credit.
+ * Polls connections with one timer, and disconnects those with too much overhead. There are two
+ * limits:
+ * - `maxBytes`: how far one connection may exceed its credit.
+ * - `sharedMaxBytes`: the recent overhead of one user's connections together. It ignores credit,
+ * because a client can gain more credit just by making more calls or opening more connections.
  */
 export class OverheadPoller {
   readonly #clock: Clock;

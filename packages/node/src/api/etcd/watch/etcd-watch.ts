@@ -33,16 +33,14 @@ const SMALLEST_KEY: Uint8Array = Uint8Array.of(0);
 
 /** The events of one response. */
 export interface ResponseEvents {
-  /**
-   * Once the client has this response, it has every event up to this revision. That does not hold
-   * if `fragment` is set.
-   */
+  /** Unless `fragment` is true, this response completes the client's events up to this revision. */
   readonly revision: number;
+  /** True if more fragments of this response follow. */
   readonly fragment: boolean;
   readonly events: Events;
   /**
-   * The events, already encoded. Used instead of `events` unless the watch has the `fragment`
-   * option.
+   * The events, already encoded. Only a watch without the `fragment` option sets this, and `events`
+   * is then empty.
    */
   readonly encodedEvents?: readonly Buffer[];
 }
@@ -71,13 +69,12 @@ export function toNativeWatch(
 }
 
 /**
- * One watch of a stream. The store returns a large revision in parts, and this class joins them,
- * because etcd's clients resume after the last revision that they have seen and would lose the
- * remaining parts.
- *
- * The watch never waits for memory while it holds events. If memory runs out during a revision, it
- * drops the events read so far and only measures the rest. Then it rewinds to that revision, and
- * waits until there is memory for all of it.
+ * One watch of a stream. The store returns a large revision in parts, and this class joins them.
+ * etcd's clients resume after the last revision that they have seen, so a disconnect between parts
+ * would lose events.
+ * The watch never waits for memory while it holds events. If memory runs out during a revision, the
+ * watch drops the events read so far, and reads on only to learn the revision's total size. Then it
+ * waits for that much memory, and reads the revision again.
  */
 export class EtcdWatch {
   readonly id: WatchId;
@@ -88,7 +85,7 @@ export class EtcdWatch {
    * when an interval begins, and sending a response clears it.
    */
   wasIdleThisInterval = true;
-  /** What the last {@link pull} has read from the store. */
+  /** The size of the events that the last {@link pull} read from the store. */
   pulledBytes = 0;
   readonly #allowsFragments: boolean;
   #bufferedEvents: WatchEvent[] = [];
@@ -123,7 +120,10 @@ export class EtcdWatch {
     this.#allowsFragments = request.fragment;
   }
 
-  /** While true, the stream sends nothing else: the Go client joins only adjacent fragments. */
+  /**
+   * Whether a revision is partly read or partly sent. Meanwhile the stream sends nothing for other
+   * watches, because etcd's Go client can join fragments only if they are adjacent.
+   */
   get isMidRevision(): boolean {
     return this.#isRevisionIncomplete || this.#bufferedEvents.length > 0;
   }
@@ -153,8 +153,8 @@ export class EtcdWatch {
   }
 
   /**
-   * The larger of the events' memory and their encoded size, not the sum, because the encoded
-   * response replaces the events.
+   * The memory needed for the next response: the size of its events as objects or in encoded form,
+   * whichever is larger. The sizes are not added, because the objects are released once encoded.
    */
   get #responseBytes(): number {
     return Math.max(BUFFERED_EVENT_BYTES * this.#eventCount, estimateEncodedBytes(this.#dataBytes));
@@ -186,7 +186,7 @@ export class EtcdWatch {
       : this.#pullWholeRevision(memory, encoding);
   }
 
-  /** If memory is short, the fragment is smaller. */
+  /** Reads the events for one fragment. Stops early, with a smaller fragment, if memory runs short. */
   #pullFragment(memory: EventMemory): ResponseEvents | Refusal | null {
     while (
       this.#dataBytes <= FRAGMENT_MAX_BYTES &&

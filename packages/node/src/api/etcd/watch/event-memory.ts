@@ -10,7 +10,7 @@ const ENCODED_SIZE_RATIO = 1.5;
  */
 const WAIT_MAX_MS = 30_000;
 
-/** The memory of a response with `dataBytes` of keys and values. */
+/** Estimates the memory needed for a response with `dataBytes` of keys and values. */
 export function estimateEncodedBytes(dataBytes: number): number {
   return Math.ceil(ENCODED_SIZE_RATIO * dataBytes);
 }
@@ -63,9 +63,8 @@ export class EventMemory {
     this.#lastShortfall = null;
     this.#waitingSinceMs = null;
     this.#heldMemory.set(this.#account, "replies", bytes);
-    // Report progress, because the budget treats a client as stalled if it holds memory without
-    // making any. Here the delay is not the client's fault: the node is still building the
-    // response.
+    // The budget treats a client as stalled if it holds memory and makes no progress. Here the
+    // client is only waiting for the node to build the response, so report progress on its behalf.
     if (bytes > 0) this.#account.noteProgress();
   }
 

@@ -30,7 +30,7 @@ export function toEtcdEvent({ type, kv, prevKv }: WatchEvent): Events[number] {
   return { type: type === "put" ? EventType.PUT : EventType.DELETE, kv, prevKv };
 }
 
-/** The result may be shared, and must not be changed. */
+/** Encodes `events` as one part. The result may be shared, and must not be changed. */
 export function encodeEventBatch(
   events: readonly WatchEvent[],
   encoding: Call["encoding"],

@@ -23,7 +23,7 @@ import { EventMemory } from "./event-memory.ts";
 import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
 import { PermissionCheck } from "../../../service/access/permission-check.ts";
 
-/** The id in a response that is for no watch, or for all of them. */
+/** The watch id of a response that is not about one particular watch. */
 const NO_WATCH_ID = -1;
 /**
  * The reply scheduler limits the bytes sent per event loop turn, so other work is also counted in
@@ -80,8 +80,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #requests: { request: WatchRequest; memory: RequestMemoryCharge | undefined }[] = [];
   readonly #memory: EventMemory;
   /**
-   * The watch that must be served before any other. Either only part of one revision's events has
-   * been sent to it, or it is waiting for memory.
+   * The watch that must be served before any other, because it is partway through sending one
+   * revision's events, or is waiting for memory.
    */
   #unfinishedWatch: EtcdWatch | null = null;
   /** The permission check of the first queued request. */

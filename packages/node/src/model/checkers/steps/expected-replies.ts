@@ -55,8 +55,9 @@ const REPLY_TYPES: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedReply["typ
 
 /**
  * Checks the Raft replies of one node's process. Every reply sent must be expected, and no required
- * reply may be omitted. Some replies must wait for a disk write. The Raft core outputs such a reply
- * together with the batch to be written, so missing replies are looked for at each batch.
+ * reply may be omitted. Some replies must wait for a disk write, and the Raft core outputs them
+ * together with the batch to be written. So the check for missing replies runs whenever the core
+ * outputs a batch.
  */
 export class ExpectedReplies {
   readonly #node: NodeId;
@@ -84,8 +85,9 @@ export class ExpectedReplies {
   }
 
   /**
-   * The log is truncated from `index` on. Truncated entries that were in no batch will never reach
-   * the disk, so they must not be acknowledged (Raft Figure 2, AppendEntries 3).
+   * Call when the entries from `index` onward are truncated. Those that were not yet in a write
+   * batch will never reach the disk, so they must not be acknowledged (Raft Figure 2, AppendEntries
+   * 3).
    */
   logTruncated(index: LogIndex): void {
     this.#expected = this.#expected.filter((reply) => {

@@ -46,7 +46,7 @@ export class ReadRules {
     this.#usedIds = usedIds;
   }
 
-  /** One of the server's own clients requested a read, in the state `view`. */
+  /** Records a read by one of the server's own clients. `view` is the Raft state at that time. */
   localReadRequested(id: RequestId, view: RaftView): void {
     requireRule(!this.#usedIds.has(id), () => `${this.#nodeId} reused the read id ${id}`);
     this.#usedIds.add(id);

@@ -26,6 +26,8 @@ export function followsSender(
 /**
  * The expected reply to AppendEntries (Raft Figure 2). Null if this server knows of a different
  * leader in the sender's term.
+ * `step.referencedTerm` is the term of this server's own entry at `prevLogIndex`. In the result,
+ * `heldBackIndex` is a lower `matchIndex` that a follower may report to slow the leader down.
  */
 export function expectedReply(
   step: PendingStep & { readonly unappliedBytes?: number },

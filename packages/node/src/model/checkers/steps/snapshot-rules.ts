@@ -7,7 +7,8 @@ import { requireRule } from "./step.ts";
 
 /**
  * Whether the log contains the snapshot's entries. By Log Matching, it is enough to compare the
- * last entry's term with `referencedTerm`, the term that the log has at that index.
+ * terms at the snapshot's last index. `referencedTerm` is the term of the log's entry at that
+ * index.
  */
 export function logCoversSnapshot(
   { before, referencedTerm }: PendingStep,
@@ -83,6 +84,10 @@ export class ExpectedChunks {
     this.#chunksToStore.push(message);
   }
 
+  /**
+   * Checks the chunks that the Raft core's output asks to store: each must have been passed to
+   * {@link expect}.
+   */
   outputTaken({ snapshotChunks }: Output): void {
     for (const { message } of snapshotChunks) {
       requireRule(
@@ -112,8 +117,9 @@ export function checkSnapshotReceivedStep(step: Step, message: InstallSnapshot):
 }
 
 /**
- * Checks that a node keeps `trailingEntries` of the covered entries in its log after taking a
- * snapshot. They let a follower that is slightly behind catch up without the snapshot (Raft §7).
+ * Checks that a node does not compact its log too far after taking a snapshot at `index`. The last
+ * `trailingEntries` entries up to `index` must stay, so that a follower that is slightly behind can
+ * catch up without the snapshot (Raft §7).
  */
 export function checkSnapshotTakenStep(
   { node, config, before, after }: Step,

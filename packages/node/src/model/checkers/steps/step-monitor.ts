@@ -105,7 +105,7 @@ export class StepMonitor {
     return this.#leaderSilenceTicks < this.#config.electionTicks;
   }
 
-  /** Supplies the core's current view. */
+  /** Stores the core's current view, and uses it to check the pending step, if there is one. */
   updateViewAndCheckStep(view: RaftView): void {
     const pending = this.#pendingStep;
     const before = this.#view;

@@ -103,7 +103,10 @@ export function checkPreVoteStep({ node, before, after }: Step, { candidateId }:
   );
 }
 
-/** Replies about other terms belong to an earlier pre-vote, and do not count (Diss. §9.6). */
+/**
+ * Checks that a node ignores a reply to an earlier pre-vote, that is, a pre-vote for any term but
+ * the node's next (Diss. §9.6).
+ */
 export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreVoteReply): void {
   if (reply.term > before.currentTerm || reply.preVoteTerm === before.currentTerm + 1) return;
   requireRule(
@@ -117,8 +120,9 @@ export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreV
 }
 
 /**
- * A leader has the votes of a quorum of the configuration that it campaigned with (Raft §5.2, §6).
- * Its own vote is assumed, because a sole voter sends no message that would show it.
+ * Checks that a new leader got votes from a quorum of the configuration that it campaigned with
+ * (Raft §5.2, §6). The leader's vote for itself is taken for granted: the checker learns of votes
+ * from messages, and the only voter of a cluster sends none.
  */
 export function checkElected({ node, before, after }: Step, world: StepWorld): void {
   if (before.role === "leader" || after.role !== "leader") return;

@@ -49,10 +49,11 @@ export async function changeAccess(
 }
 
 /**
- * Returns etcd's error for an invalid user or role name, or null. No user or role can have such a
- * name, so it is reported as not found. A change that adds a user or role is rejected here only if
- * the name is empty. For other invalid names, the store rejects the addition with an error that
- * explains the naming rule.
+ * Returns etcd's error for an invalid user or role name, or null.
+ * - When a user or role is added, only an empty name is rejected here. The store rejects other
+ * invalid names, with an error that explains the naming rule.
+ * - In any other change, an invalid name is reported as not found, because nothing can have that
+ * name.
  */
 function findNameError(change: AccessChange): EtcdError | null {
   if (change.kind === "addUser" || change.kind === "addRole") {

@@ -107,8 +107,9 @@ export function maintenanceHandlers(
 }
 
 /**
- * Refuses every downgrade, and treats a cancellation as a no-op. The etcd version that Quorate
- * reports describes only its API. No data format depends on it, so there is nothing to downgrade.
+ * Refuses every request to downgrade. A request to cancel a downgrade succeeds, and does nothing.
+ * Quorate reports an etcd version only to describe its API. No data format depends on that version,
+ * so there is nothing to downgrade.
  */
 function downgradeHandler(backend: Backend): Handler<"Downgrade"> {
   return async ({ action, version }, call) => {
@@ -123,7 +124,10 @@ function downgradeHandler(backend: Backend): Handler<"Downgrade"> {
   };
 }
 
-/** An alarm is a condition of this node, and not a stored flag: it lasts exactly as long as its cause. */
+/**
+ * Handles Alarm requests. Unlike etcd, Quorate does not store alarms. They are derived from this
+ * node's current status, so an alarm ends as soon as its cause does.
+ */
 function alarmHandler(backend: Backend): Handler<"Alarm"> {
   return async (request, call) => {
     if (request.action !== AlarmAction.GET) {
@@ -189,8 +193,8 @@ function snapshotHandler(backend: Backend): Handler<"Snapshot"> {
         );
         const blob = padder.pass(data);
         sentBytes += blob.length;
-        // This is only an estimate. Keep it above 0, which clients may take for the end of the
-        // stream.
+        // `remainingBytes` is only an estimate. It must not reach 0, because clients may read 0 as
+        // the end of the stream.
         const remainingBytes = Math.max(1, estimatedBytes - sentBytes);
         responses.send({ header: backend.header(), remainingBytes, blob, version });
         if (isLast) break;

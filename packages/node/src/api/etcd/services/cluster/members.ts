@@ -1,4 +1,4 @@
-/* The Cluster service. */
+/* etcd's Cluster service, which lists and changes the members. */
 import type {
   ChangeMembersRequest,
   MembersChange,
@@ -19,8 +19,8 @@ import { catchUp } from "../catch-up.ts";
 const STATUS_REQUEST = { type: "Status", requestId: 0 } as const;
 const PEER_URL = /^https?:\/\/(?:(?<name>[^@/]+)@)?(?<address>[^@/]+)\/?$/u;
 /**
- * The maximum length of a member's address in the native protocol, which forwards and replicates
- * membership changes.
+ * The longest member address that Quorate's native protocol can carry. The limit applies here too,
+ * because membership changes are forwarded and replicated in that protocol.
  */
 const ADDRESS_MAX_LENGTH = 259;
 
@@ -122,8 +122,8 @@ async function changeMembers(
   call: Call,
   membersChange: MembersChange,
 ): Promise<Member[]> {
-  // Resolve the sender first: the call's token becomes invalid if the change removes the member
-  // that issued it.
+  // Authenticate the caller once, before the change. If the change removes the member that issued
+  // the caller's auth token, the token becomes invalid.
   const sender = backend.senderOf(call);
   try {
     await sender.send(changeMembersRequest(membersChange), call);

@@ -17,8 +17,8 @@ import { deleteOperation, putOperation, LockQueue } from "./lock-queue.ts";
 const EMPTY = new Uint8Array(0);
 
 /**
- * `ReplyScheduler` limits the sending work per event loop turn, which it measures in bytes. Each
- * Observe response counts as this many bytes, plus the size of its key and value.
+ * The fixed cost of sending one Observe response, in addition to the size of its key and value.
+ * `ReplyScheduler` uses this cost to limit the bytes sent per event loop turn.
  */
 const RESPONSE_OVERHEAD_BYTES = 4096;
 
@@ -191,8 +191,8 @@ async function observe(queue: LockQueue, call: Call, sendRecord: SendLeaderRecor
 
 /**
  * Sends each new value of the leader's key. If there is no leader yet (`leaderKey` is undefined),
- * the next key that is put becomes the leader's. Returns when that key is deleted, or when the
- * watch falls behind a compaction.
+ * follows the first key that a candidate creates. Returns when the followed key is deleted, or when
+ * the watch has missed events because of a compaction.
  */
 async function followLeader(
   changes: KeyChanges,

@@ -106,7 +106,7 @@ export class LockQueue {
     return new KeyChanges({ parts, sender, call, ranges, afterRevision, onlyDeletes });
   }
 
-  /** Runs `operation` if `key` has this revision. */
+  /** Runs `operation` if the key's create or mod revision, as chosen by `target`, equals `operand`. */
   runIfRevisionMatches(
     { key, target, operand }: { key: Uint8Array; target: "create" | "mod"; operand: number },
     operation: Operation,

@@ -6,25 +6,28 @@ import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Steps } from "../../../../ports/work.ts";
 import { writesIn } from "../../../../kv/transaction/transaction-size.ts";
 
-/** The branch that a transaction takes. A numeric step is an index into the list of ranges to read. */
+/**
+ * The branch that a transaction takes, with one step per operation. A step is either a nested
+ * transaction's branch, or an index into the `ranges` that {@link chooseBranch} collects.
+ */
 export interface Branch {
   readonly succeeded: boolean;
   readonly steps: readonly (Branch | number)[];
 }
 
 /**
- * The extra scan work that compares may do, beyond `UNCHARGED_FULL_SCANS` full scans of the store.
- * On the write path, a transaction gets an extra `LIMITS.rescannedKeys`. This file measures work
- * with `view.effort`, which counts more, because it includes deleted keys and seeks. The margin
- * here is therefore larger, to avoid giving up on a transaction that the write path would accept.
+ * How much work compares may do, on top of scanning the whole store `UNCHARGED_FULL_SCANS` times. A
+ * transaction that is applied through the log gets a margin of `LIMITS.rescannedKeys`. The margin
+ * here is larger, because the work counter used here (`view.effort`) also counts deleted keys and
+ * seeks. An equal margin could stop a transaction that the write path would accept.
  */
 const SCAN_WORK_MARGIN = 4 * LIMITS.rescannedKeys.value;
 
 /**
  * Evaluates the compares, and appends the chosen branch's ranges to `ranges`. Returns null if that
- * branch writes. Also returns null once the compares have scanned more than `maxScanWork`. Only a
- * transaction that contains writes has this limit. If it exceeds the limit, the write path would
- * reject the transaction too.
+ * branch writes, or if the compares scan more than `maxScanWork`.
+ * A read-only transaction has no scan limit. For any other, the limit is so high that the write
+ * path would also reject a transaction that exceeds it.
  */
 export function* chooseBranch(
   view: RangeView,

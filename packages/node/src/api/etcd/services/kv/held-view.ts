@@ -10,9 +10,10 @@ const SEND_GRACE_MS = 3000;
 const NO_LISTENER = { onRetained: (): void => undefined, onLost: (): void => undefined };
 
 /**
- * Runs `use` with a read view, which keeps the current revision readable even if it is compacted
- * meanwhile. The store may still invalidate the view, for example if it needs the space. `use` must
- * not pin records (mark them individually to be kept in memory).
+ * Calls `use` with a read view, which keeps the current revision readable even if that revision is
+ * compacted meanwhile. The store may still invalidate the view, for example to free space.
+ * A view can also pin individual records, which keeps them in memory. The `use` callback must not
+ * do that.
  */
 export async function withHeldView<Result>(
   { parts }: Backend,
@@ -23,15 +24,16 @@ export async function withHeldView<Result>(
   try {
     return await use(view);
   } finally {
-    // Closing is incremental, but takes only one step when no records are pinned.
+    // `close` is a generator that unpins records in steps. Nothing is pinned, so one step finishes
+    // it.
     view.close().next();
   }
 }
 
 /**
  * Runs `send`, and limits how long a slow client can keep the store from freeing records. After
- * `SEND_GRACE_MS`, the store may invalidate `view` to make space for writes. From then on, the
- * records that the reply has pinned count against the memory budget.
+ * `SEND_GRACE_MS`, the store may invalidate `view` to make space for writes. Any records that the
+ * reply has pinned then count against the node's memory budget.
  */
 export async function withSendGracePeriod<Result>(
   { parts }: Backend,

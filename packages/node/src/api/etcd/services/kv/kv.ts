@@ -160,8 +160,8 @@ async function deleteWithPrevKvs(
       );
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
-      // Use `DataLoss`, because clients retry after many other codes, or take them to mean that
-      // nothing was written.
+      // The delete has happened, so report `DataLoss`. Many other codes would make clients retry,
+      // or assume that nothing was written.
       const message = `quorate: the delete took effect at revision ${revision}, but its records could not be sent: ${cause.message}`;
       throw new EtcdError(Code.dataLoss, message, { cause });
     }
@@ -218,9 +218,9 @@ async function sendTxnWithReadFallback(
       const context = { sender: backend.senderOf(call), call, isSerializable: false };
       const response = await reads.txn(transaction, context);
       if (response !== null) return response;
-      // The compares now choose a branch that writes. If the store has not changed, that is the
-      // branch that was too large, so give up. Otherwise the refused attempt may have taken another
-      // branch, so retry.
+      // The read gave no response, because the compares now choose a branch that writes. If the
+      // store has not changed, the refused attempt took this same branch and would fail again, so
+      // give up. Otherwise the refused attempt may have taken another branch, so retry.
       if (backend.revision === revisionBefore || attempt === TXN_ATTEMPTS_MAX) throw error;
     }
   }

@@ -100,8 +100,9 @@ export class RangeReads {
   }
 
   /**
-   * Builds the reply to a delete of `range` that has already been applied. The deleted records are
-   * read from the revision before the delete. As in {@link range}, a large reply is sent directly.
+   * Builds the reply to a DeleteRange request that has already been applied. The deleted records
+   * are read from the revision before the delete. As in {@link range}, a large reply is sent
+   * directly.
    */
   async readDeletedRecords(
     { key, rangeEnd }: KeyRange,
@@ -150,8 +151,8 @@ export class RangeReads {
   }
 
   /**
-   * Reads from the local store and replies. Call only after the read barrier, when this node's
-   * state is recent enough.
+   * Reads from the local store and replies. The caller must first wait for a read barrier (see
+   * {@link toBarrierRequest}), which ensures that this node's state is recent enough.
    */
   #replyFromLocalStore(
     kind: ReplyKind,
@@ -194,8 +195,9 @@ export class RangeReads {
 }
 
 /**
- * A cheap request that counts only the range's first key. It serves as a read barrier: the service
- * validates it, and replies once this node's state is recent enough.
+ * Turns `request` into a read barrier: a cheap request whose reply shows that this node's state is
+ * recent enough for the real read. The barrier only counts the range's first key, but is validated
+ * like any other request.
  */
 function toBarrierRequest(request: RangeRequest): RangeRequest {
   const end = endOf(request);

@@ -18,13 +18,14 @@ const SMALL_REPLY_MAX_BYTES = 64 * 1024;
 /** The memory that a record takes as an object, besides its key and value. */
 const RECORD_OVERHEAD_BYTES = 256;
 /**
- * Converts scanning work to bytes, the unit in which a connection's reads are accounted. Scanning
- * one key takes about as long as sending this many bytes.
+ * A connection's read load is measured in bytes, so each scanned key counts as this many. Scanning
+ * one key takes about as long as sending these bytes.
  */
 const BYTES_PER_SCANNED_KEY = 64;
 /**
- * How often a read may restart because a compaction removed versions that its scan still needed. A
- * restarted read makes the store keep compacted versions for longer.
+ * How many times a read may restart because a compaction removed versions that its scan still
+ * needed. After a restart, the store keeps compacted versions for longer, so that the scan can
+ * finish.
  */
 const RESTARTS_MAX = 3;
 
@@ -47,8 +48,8 @@ export interface Deletion {
   readonly revision: number;
   /**
    * A read view that was opened before the delete. It keeps the deleted records available for the
-   * reply. Until the view is closed, those records count against the store's quota, because they
-   * may be far too large for the memory budget for replies.
+   * reply. Until the view is closed, those records count against the store's quota. They are not
+   * charged to the reply memory budget, which they could far exceed.
    */
   readonly heldView: RangeView;
 }
@@ -267,7 +268,7 @@ export class RangeReply {
     }
   }
 
-  /** Resolves once the slice is sent, the call has ended, or the view is lost. */
+  /** Resolves once the slice is sent, the call has ended, or the view is invalidated. */
   #writeSlice(slice: Buffer, length: number, isLast: boolean): Promise<void> {
     const { call } = this.#options;
     this.#unsentBytes = slice.length;

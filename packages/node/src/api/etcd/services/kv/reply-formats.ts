@@ -1,6 +1,6 @@
 /*
- * Encodes the records of a range straight from the store, with the same result as the gRPC and JSON
- * encoders.
+ * Encodes the key-value records of a reply straight from the store. The output is the same as that
+ * of the general-purpose gRPC and JSON encoders.
  */
 import { copyShared } from "@quorate/wire";
 import { leaseIdOf, leaseNumber } from "../../../../kv/primitives/lease-id.ts";
@@ -13,11 +13,10 @@ import type { VersionFields } from "../../../../kv/mvcc/version-table.ts";
  */
 export interface ReplyFormat {
   /**
-   * Returns a function that gives a record's encoded size, which for JSON is an estimate. That
-   * function's `version` is a handle to one record in `records`, not etcd's per-key version
-   * counter.
+   * Returns a function that gives a record's encoded size (an estimate for JSON). `recordHandle`
+   * identifies one record in `records`.
    */
-  sizeOf(records: ViewRecords): (version: number, keysOnly: boolean) => number;
+  sizeOf(records: ViewRecords): (recordHandle: number, keysOnly: boolean) => number;
   /** Writes the part of a record that comes before the bytes of its value. */
   writeHead(output: Buffer, at: number, record: RecordHead): number;
   /**

@@ -1,7 +1,8 @@
 /*
- * Splits a large reply into parts, so that it can be encoded and sent gradually. Each part is some
- * framing followed by a run of records. Framing means the already encoded bytes between the
- * records. A part's `versions` are the store's numeric ids of its records.
+ * Splits a large reply into parts, so that it can be encoded and sent gradually. Each part has:
+ * - `framing`: the already encoded bytes, such as headers, that precede the part's records.
+ * - `versions`: the records to encode, as the store's internal ids. These are unrelated to etcd's
+ * per-key `version`.
  */
 import * as etcd from "@quorate/wire/etcd";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
@@ -32,8 +33,8 @@ export type ReadResponse = etcd.Init<
 const MESSAGE_MAX_BYTES = 2 ** 32 - 1;
 /**
  * A `RangeStream` message holds at most this many bytes of records, unless a single record is
- * larger. Replies are written in slices, and a message of this size fits into one slice. An error
- * between two slices therefore does not cut it in half.
+ * larger. Replies are written one slice at a time, and an error can end the stream between two
+ * slices. A message of this size fits into one slice, so the error cannot truncate the message.
  */
 const STREAM_MESSAGE_MAX_BYTES = SLICE_MAX_BYTES - 2 * SLICE_MIN_BYTES;
 const NO_VERSIONS = new Uint32Array(0);
@@ -67,8 +68,8 @@ export function buildResponse(
 }
 
 /**
- * Yields the parts of a reply that is sent as one message. `sizes[i]` is the encoded size of the
- * records of range i.
+ * Yields the parts of a reply that is sent as one message. `recordBytesPerRange[i]` is the encoded
+ * size of the records of range i.
  * @throws EtcdError
  */
 export function* messageParts(

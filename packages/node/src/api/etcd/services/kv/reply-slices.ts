@@ -13,11 +13,13 @@ export const SLICE_MAX_BYTES: number = 256 * 1024;
 const TAIL_MAX_BYTES = 64;
 
 /**
- * One part of a reply: `framing`, which is already encoded, followed by the store's records whose
- * ids are in `versions`.
+ * One part of a reply: some bytes that are already encoded, followed by key-value records from the
+ * store.
  */
 export interface ReplyPart {
+  /** The encoded bytes that precede the records. */
   readonly framing: Uint8Array;
+  /** The store's id for each record. A record is one version of a key. */
   readonly versions: Uint32Array;
   readonly keysOnly: boolean;
   /** Whether the part starts a message, and therefore a new slice. */
@@ -25,10 +27,10 @@ export interface ReplyPart {
 }
 
 /**
- * Encodes a large reply piece by piece into the reused buffer `slice`. The records come from
- * `view`, which keeps the store from freeing them. Whenever the buffer is ready to send, this
- * yields the number of bytes in it. The length of the last slice is returned instead of yielded. A
- * value may span slices.
+ * Encodes a large reply piece by piece into the reused buffer `slice`. Whenever the buffer is ready
+ * to send, the generator yields the number of bytes in it. The length of the last slice is returned
+ * instead of yielded. A value may span slices. The records come from `view`, which keeps the store
+ * from freeing them.
  */
 export function* fillSlices(
   view: RangeView,

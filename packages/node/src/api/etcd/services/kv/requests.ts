@@ -1,4 +1,7 @@
-/* Validates etcd's requests for keys, in the order in which etcd does, and translates them. */
+/*
+ * Validates the requests of etcd's KV service, and translates them into store operations. The
+ * checks run in the same order as in etcd.
+ */
 import type {
   Compare,
   DeleteOperation,
@@ -36,9 +39,9 @@ function checkKey(key: Uint8Array): void {
 }
 
 /**
- * Replaces a negative minimum revision with 1, which also excludes no key. 0 would not be
- * equivalent: etcd treats any nonzero minimum as a filter, and with a filter it sorts before it
- * applies the limit.
+ * Replaces a negative minimum revision, which the store does not accept, with 1. Both values are
+ * filters that every key passes. The value 0 would mean "no filter", which can change the result:
+ * when a filter is set, etcd sorts the keys before it applies the limit.
  */
 function normalizeMinRevision(revision: number): number {
   return revision < 0 ? 1 : revision;
@@ -136,8 +139,8 @@ function translateBranches(
 }
 
 /**
- * As in etcd, a transaction is serializable only if every step of both branches is a serializable
- * read. One that has only compares stays linearizable.
+ * As in etcd, a transaction is serializable only if every operation in both branches is a
+ * serializable read. A transaction that has only compares stays linearizable.
  */
 export function isSerializable({ success, failure }: etcd.TxnRequest): boolean {
   const steps = [...success, ...failure];
@@ -145,9 +148,9 @@ export function isSerializable({ success, failure }: etcd.TxnRequest): boolean {
 }
 
 /**
- * Whether any step reads at a negative revision. Such a step is translated to a read at
- * `MAX_REVISION`, which the store refuses with `futureRevision`. The caller uses this function to
- * report etcd's "compacted" error instead.
+ * Whether any operation of the transaction reads at a negative revision. Such a read is translated
+ * to a read at `MAX_REVISION`, which the store refuses with `futureRevision`. The caller uses this
+ * function to report etcd's "compacted" error instead.
  */
 export function readsNegativeRevision({ success, failure }: etcd.TxnRequest): boolean {
   return [...success, ...failure].some(

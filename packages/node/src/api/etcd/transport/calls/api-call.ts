@@ -113,6 +113,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
   }
 
+  /** When the last request arrived, if the client has half-closed the connection. Otherwise null. */
   get halfClosedRequestAtMs(): number | null {
     return this.connection.isHalfClosed ? this.connection.lastRequestAtMs : null;
   }
@@ -182,9 +183,10 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     const { use, essential } = this.#memoryCost;
     this.account = account;
     this.#isAdmitted = true;
-    // Some memory is reserved for essential calls, such as lease renewals. Keep-alive streams stay
-    // open, so thousands of them could exhaust that reserve. They may not use it once the user's
-    // `connections` category exceeds a quarter of the user's memory limit.
+    // Some memory is reserved for essential calls, such as lease renewals. Thousands of open
+    // keep-alive streams could exhaust that reserve. Such streams are charged to the `connections`
+    // category, and may not use the reserve once that category exceeds a quarter of the account's
+    // limit.
     const isOverShare = use === "connections" && account.usage[use] > account.largestBytes / 4;
     const isEssential = essential !== "no" && !isOverShare;
     const shortfall = this.#memory.trySet(account, use, this.#overheadBytes(), isEssential);
@@ -278,6 +280,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     }
   }
 
+  /** Call when a lock or campaign has written its key, and now only waits for other clients. */
   noteWaiting(): void {
     this.#largeRequestPermit?.release();
   }

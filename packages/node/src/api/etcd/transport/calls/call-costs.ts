@@ -62,13 +62,13 @@ const COST_BY_METHOD: { readonly [Name in MethodName]?: CallCost } = {
 };
 
 /**
- * The highest HTTP/2 limit on concurrent streams that a connection may be offered.
- * `maxReservationBytes` is the most memory that the budget grants to one request. The divisor
- * balances two needs:
- * - Long-lived calls, such as watches, must run out of memory before they use up the streams, so
- * that a stream is always free for the next call.
- * - A burst of ordinary calls on all streams must fit the budget, because exceeding it would close
- * the connection.
+ * The largest number of concurrent HTTP/2 streams that a connection may be allowed.
+ * `maxReservationBytes` is the most memory that the budget grants to one request. The divisor is a
+ * number of bytes per stream:
+ * - It is below the cost of a long-lived call, such as a watch. Those calls thus run out of memory
+ * before they use up the streams, so a stream is always free for the next call.
+ * - It is above the cost of an ordinary call. A burst of those on all streams thus fits the budget.
+ * Exceeding the budget would close the connection.
  */
 export function maxStreamsFor(maxReservationBytes: number): number {
   return Math.floor(maxReservationBytes / 6000);

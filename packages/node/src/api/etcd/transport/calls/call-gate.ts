@@ -77,8 +77,8 @@ export class CallGate {
   }
 
   /**
-   * Admits or refuses `call`, now or later. `hasTriedCatchUp` is true for the second check, made
-   * after this node has tried to catch up with the leader.
+   * Admits or refuses `call`, now or later. If the token is not recognized, this node tries to
+   * catch up with the leader, and then repeats the check with `hasTriedCatchUp` set.
    */
   check(call: GatedCall, hasTriedCatchUp = false): void {
     if (call.isEnded) return;

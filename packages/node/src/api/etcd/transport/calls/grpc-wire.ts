@@ -66,8 +66,9 @@ export class GrpcWire implements CallTransport {
       stream.sendTrailers(statusTrailers(error));
       if (!stream.readableEnded) closeSoon(stream);
     });
-    // Send a small reply as a Latin-1 string, which has the same bytes. Node.js copies a string
-    // itself. That is cheaper than `copyIfView`, which may allocate an unpooled buffer.
+    // Send a small reply as a Latin-1 string, which has the same bytes. A string needs no
+    // `copyIfView`, because Node.js makes its own copy. That is cheaper, since `copyIfView` may
+    // allocate an unpooled buffer.
     if (reply === undefined) stream.end();
     else if (reply.length < STRING_REPLY_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
     else stream.end(copyIfView(reply));

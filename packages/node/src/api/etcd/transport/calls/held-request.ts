@@ -27,8 +27,8 @@ export class HeldRequest extends MemoryCharge {
   #upload: Upload | null = null;
 
   /**
-   * Counts this request as an upload of `user`, by adding its current memory to `user.uploadBytes`.
-   * Any amount added earlier is subtracted first, so passing null ends the upload.
+   * Counts this request as an upload of `user`, by adding the request's reserved bytes to
+   * `user.uploadBytes`. Each call first undoes the previous call, so passing null ends the upload.
    */
   setUploader(user: User | null): void {
     const previousUpload = this.#upload;

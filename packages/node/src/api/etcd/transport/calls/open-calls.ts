@@ -116,7 +116,10 @@ export class OpenCalls {
     if (this.#calls.size === 0) this.#onEmpty?.();
   }
 
-  /** Refuses new calls, ends the open-ended ones, and waits for the rest for at most `limitMs`. */
+  /**
+   * Refuses new calls, and ends those that may run indefinitely. Then waits up to `limitMs` for the
+   * rest to finish.
+   */
   async drain(limitMs: number): Promise<void> {
     this.#isDraining = true;
     for (const call of this.#calls) if (call.mayRunIndefinitely) call.end(STOPPED);
@@ -152,8 +155,8 @@ export class OpenCalls {
     let needsAnotherSweep = leaderlessSinceMs !== null;
     for (const call of this.#calls) {
       if (nowMs >= (call.deadlineMs ?? Infinity)) call.end(DEADLINE_EXCEEDED);
-      // End only open-ended calls: a write may still commit, and `no leader` would claim that it
-      // was not applied.
+      // End only calls that may run indefinitely. Another call could be a write that still commits,
+      // although `no leader` tells the client that it was not applied.
       else if (this.#isLeaderlessTooLong && call.requiresLeader && call.mayRunIndefinitely) {
         call.end(NO_LEADER);
       } else needsAnotherSweep ||= call.deadlineMs !== null || call.requiresLeader;

@@ -4,8 +4,8 @@ const EMPTY = Buffer.alloc(0);
 
 /**
  * Reads the body of a request with backpressure, bypassing the stream's internal buffer. Chunks in
- * that buffer would not be charged to the memory budget, and each would keep the buffer of a whole
- * socket read alive.
+ * that buffer would not be charged to the memory budget. Each chunk is also a slice of a larger
+ * socket buffer, which could not be freed while the chunk waits.
  * So this class overrides the stream's `push`, and hands each chunk straight to `onChunk`. When
  * `push` returns false, Node.js stops reading until the stream next calls `_read`.
  */

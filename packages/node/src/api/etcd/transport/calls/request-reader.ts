@@ -17,9 +17,9 @@ import type { Job } from "../job-scheduler.ts";
 export type { Framing };
 
 /**
- * Large requests are called uploads. Each user has a counter that grows as chunks of that user's
- * uploads arrive. A request that is waiting for memory keeps waiting while its user's counter
- * grows, because those uploads will finish and free their memory.
+ * For each user, a counter that grows as chunks of that user's large requests ("uploads") arrive. A
+ * growing counter means that those uploads will finish and free their memory. So while it grows,
+ * the user's requests that wait for memory do not give up.
  */
 const uploadProgress = new WeakMap<User, number>();
 
@@ -38,8 +38,8 @@ export interface RequestReceiver {
    */
   readonly requestMemoryUse: MemoryUse;
   /**
-   * `heldResources` includes the request's share of the memory budget. The receiver must release
-   * that share when it is done with the request.
+   * Delivers a decoded request. `heldResources` includes the request's share of the memory budget,
+   * which the receiver must release when it is done with the request.
    */
   onRequest(request: unknown, heldResources: HeldRequest): void;
   onInputEnd(): void;
@@ -58,8 +58,8 @@ export class RequestReader implements Job {
   /** The charge for buffered input that {@link #heldResources} does not already cover. */
   readonly #bufferedInputCharge = new MemoryCharge();
   /**
-   * What the request being read holds: its share of the memory budget and, if it is large, a permit
-   * under the connection's limit on large requests.
+   * The resources held for the current request: its share of the memory budget and, if it is large,
+   * a permit. The connection uses permits to limit its large requests.
    */
   #heldResources: HeldRequest | null = null;
   #encodedRequest: Buffer | null = null;
@@ -170,8 +170,8 @@ export class RequestReader implements Job {
     const expectedBytes = framing.expectedBytes();
     if (expectedBytes > SMALL_REQUEST_BYTES && heldResources.bytes === 0) {
       heldResources.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
-      // Reserve for 16 fields, which covers most requests, so that they need not wait for memory
-      // again after the scan.
+      // The memory needed depends on the number of fields, which is unknown until the message is
+      // scanned. Assume 16, so that most requests need not wait for memory a second time.
       const bytes = requestMemoryBytes(expectedBytes, 16);
       if (
         !heldResources.permit.isGranted ||
@@ -234,8 +234,8 @@ export class RequestReader implements Job {
       heldResources.release();
       heldResources.setUploader(null);
       if (isSmall && !isBidirectional) {
-        // Fail instead of waiting: a waiting call would hold about as much memory as its small
-        // request needs.
+        // Fail instead of waiting. The waiting call itself would occupy about as much memory as
+        // this small request needs.
         const shortfall = heldResources.trySet(account, "pending", bytes, mayUseEmergencyMemory);
         if (shortfall !== null) throw new ShortfallError(shortfall);
       } else if (!this.#tryReserveMemory(heldResources, "pending", bytes, mayUseEmergencyMemory)) {
@@ -243,8 +243,8 @@ export class RequestReader implements Job {
       }
     }
     if (requestMemoryUse === "waiters" && message.length > SMALL_REQUEST_BYTES) {
-      // A lock request may be held indefinitely, so check that it leaves memory for its user's
-      // other requests.
+      // A lock request may wait, and keep its memory, indefinitely. So check that enough memory
+      // remains for the same user's other requests.
       const shortfall = heldResources.trySet(account, requestMemoryUse, bytes);
       if (shortfall !== null) throw new ShortfallError(shortfall);
     }
@@ -269,8 +269,8 @@ export class RequestReader implements Job {
     mayUseEmergencyMemory = false,
   ): boolean {
     const { account, connection, isBidirectional, requestMemoryUse } = this.#receiver;
-    // Lock waits and stream requests do not count towards the user's limit on uploads: they may be
-    // held for long, and would block other requests.
+    // Lock requests and requests on a stream do not count towards the user's limit on uploads. They
+    // may keep their memory for a long time, and would then block the user's other requests.
     const isUpload = requestMemoryUse === "pending";
     let latestProgress = uploadProgress.get(account.user);
     const keepsWaiting = (): boolean => {
@@ -278,8 +278,8 @@ export class RequestReader implements Job {
       latestProgress = uploadProgress.get(account.user);
       return (
         latestProgress !== previousProgress ||
-        // Earlier uploads were fully received, and will free their memory when they finish, at
-        // worst after an election.
+        // This user's earlier uploads have arrived in full and are being processed. They will free
+        // their memory when they finish, even if that has to wait for a leader election.
         (account.user.uploadBytes > 0 && account.user.usage.pending > 0) ||
         // There is enough memory now, because other waiting requests were just refused and freed
         // their buffers.

@@ -1,8 +1,10 @@
 /*
  * Replaces the `:authority` header in the HTTP/2 frames that a client sends. Some of etcd's Go
- * clients send an invalid value, which node:http2 would reject, and Quorate never reads it. The
- * value is overwritten in place, so no frame length changes. The new value is never longer, so our
- * HPACK (header compression) table evicts no entry that the client's table still has.
+ * clients send an invalid value, which node:http2 would reject. Quorate never reads this header.
+ * The value is overwritten in place, so no frame length changes.
+ * Client and server each keep recent headers in an HPACK (header compression) table of limited
+ * size. The new value is never longer than the old one, so our table does not fill up sooner and
+ * evict entries that the client still uses.
  */
 import { ByteQueue } from "./byte-queue.ts";
 
@@ -34,13 +36,17 @@ const HUFFMAN_FLAG = 0x80;
 const HASH_SIGN = { plain: 0x23, huffman: 0xffa } as const;
 
 /**
- * - `undecided`: no request has arrived.
- * - `once`: the first request was repaired, and later ones need nothing.
- * - `always`: every request needs repair, because the client is, or may be, etcd's Go client 3.5.0.
+ * Which requests of a connection need their `:authority` replaced.
+ * - `undecided`: not known yet, because no request has arrived.
+ * - `once`: at most the first request.
+ * - `always`: every request, because the client is, or may be, etcd's Go client 3.5.0.
  */
 export type RepairMode = "undecided" | "once" | "always";
 
-/** Follows the frames of one connection, from its preface. */
+/**
+ * Parses the HTTP/2 frames of one connection, starting at the connection preface, and replaces
+ * `:authority` in them.
+ */
 export class AuthorityFilter {
   repairMode: RepairMode = "undecided";
   /** Whether the client's settings have arrived. */
@@ -124,8 +130,8 @@ function mayBeFromGoClient(settings: Buffer): boolean {
 
 /**
  * Overwrites `:authority` in a header block. Returns whether the old value began with `#`, which
- * identifies etcd's Go client 3.5.0. Only the form that Go sends is recognized: among the first
- * fields, with its name given as an index into HPACK's static table.
+ * identifies etcd's Go client 3.5.0. The header is found only if it is encoded as Go encodes it: it
+ * is among the first fields, and its name is an index into HPACK's static table.
  */
 function replaceAuthority(block: Buffer): boolean {
   let offset = 0;
@@ -165,9 +171,9 @@ function replaceAuthority(block: Buffer): boolean {
 }
 
 /**
- * Fills the value with plain `x`s, and returns whether the old value began with `#`. Encoders use
- * Huffman coding only if it does not lengthen a value, so the new decoded value is at most as long
- * as the old one.
+ * Fills the value with `x`s, without Huffman coding, and returns whether the old value began with
+ * `#`. The decoded value does not grow, even if the old one was Huffman-coded: encoders use that
+ * coding only if the result is no longer than the plain text.
  */
 function overwrite(block: Buffer, lengthOffset: number, value: Buffer): boolean {
   const lengthByte = block.readUInt8(lengthOffset);

@@ -1,8 +1,8 @@
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /**
- * Above this size, a full buffer grows by half. Below it, the buffer grows in small steps. A gRPC
- * call whose reading is paused always buffers less than this, so such calls waste little memory.
+ * A full buffer grows by 50% if it holds more than this many bytes, and otherwise in small steps.
+ * The small steps save memory for paused gRPC calls, which always buffer less than this.
  */
 const LARGE_BYTES = 128 * 1024;
 const SLACK_BYTES = 4096;

@@ -24,6 +24,7 @@ const ignore = (): void => undefined;
  * bytes.
  */
 export class GrpcFraming implements Framing {
+  /** Whether the call is unauthenticated, which lowers the limit on a message's size. */
   isAnonymous = false;
   /** Whether the call's `grpc-encoding` is gzip. */
   readonly #isGzipEncoding: boolean;
@@ -43,8 +44,8 @@ export class GrpcFraming implements Framing {
   }
 
   /**
-   * Copies any input that still refers to a pushed chunk. Returns the number of bytes of memory in
-   * use.
+   * Copies the unread input, so that it no longer points into a chunk passed to {@link push}.
+   * Returns the number of bytes that this object now holds.
    */
   retain(): number {
     return this.#queue.retain() + (this.#body?.length ?? 0);

@@ -1,4 +1,4 @@
-/* Messages as etcd's JSON gateway writes and reads them. */
+/* Converts protobuf messages to and from the format of etcd's JSON gateway. */
 import type { EnumType, Field, ValueType } from "@quorate/wire/etcd";
 import { Code, Compare, EtcdError, Message } from "@quorate/wire/etcd";
 
@@ -94,8 +94,8 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
 
 /**
  * Drops all but one member of a `oneof`. Some programs set several members, because they serialize
- * every field of a struct, even those that are zero. etcd rejects that. Released versions of
- * Quorate accept it, so it must keep working.
+ * every field of a struct, even those that are zero. Although etcd rejects such requests, released
+ * versions of Quorate accept them, so they must keep working.
  */
 function withSingleOneOfMember(type: Message<unknown>, message: Fields): Fields {
   const kept =

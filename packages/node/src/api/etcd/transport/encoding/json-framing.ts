@@ -32,7 +32,7 @@ export class JsonFraming implements Framing {
    * ends in this state, the RPC gets an empty request.
    */
   #awaitsRequest: boolean;
-  /** The scan of the object at the start of the queue. */
+  /** The progress in finding the end of the first JSON object in `#queue`. */
   #scan: JsonScan | null = null;
 
   /** `declaredBytes`: the `Content-Length`, or NaN. */
@@ -52,7 +52,10 @@ export class JsonFraming implements Framing {
     this.#queue.push(chunk);
   }
 
-  /** Copies any input that still refers to a pushed chunk. Returns the bytes of memory held. */
+  /**
+   * Copies the unread input out of the chunks that were passed to `push`, so that no reference to
+   * them is kept. Returns the bytes of memory held.
+   */
   retain(): number {
     return this.#queue.retain();
   }

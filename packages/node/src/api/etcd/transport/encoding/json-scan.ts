@@ -14,8 +14,8 @@ for (const byte of Buffer.from("0123456789+-.eE")) IS_NUMBER_BYTE[byte] = 1;
 const DEPTH_MAX = 512;
 /**
  * Limits the number of distinct property names, because `JSON.parse` is ten times slower on a new
- * name than on a repeated one. `max` is over five times what any message type needs. Names are
- * counted only after the first `afterValues` values, so small requests are not checked.
+ * name than on a repeated one. `max` is over five times what any message type needs. Small requests
+ * are exempt: counting begins once the number of values exceeds `afterValues`.
  */
 const PROPERTY_NAME_LIMIT = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalidArgumentError(
@@ -28,8 +28,8 @@ const TOO_MANY_NAMES = invalidArgumentError(
 const LONG_NUMBER_MIN_BYTES = 16;
 
 /**
- * Finds the end of one JSON object, and bounds what parsing it will cost. `JSON.parse` checks the
- * rest.
+ * Scans one JSON object to find its end, and rejects it if it would be too costly to parse.
+ * Checking the syntax is left to `JSON.parse`.
  */
 export class JsonScan {
   /**
@@ -42,7 +42,7 @@ export class JsonScan {
   /** Members of objects, and items of arrays. */
   #valueCount = 0;
   #isInString = false;
-  /** The previous byte, apart from whitespace, has opened an object or an array. */
+  /** Whether the last non-whitespace byte was `{` or `[`. */
   #isAtContainerStart = false;
   #currentNumberLength = 0;
   #longNumberCount = 0;
@@ -120,8 +120,8 @@ export class JsonScan {
   }
 
   #noteLongNumber(bytes: Buffer, start: number, end: number): void {
-    // Long numbers need their own count. Values are counted at commas, so malformed input without
-    // commas could otherwise hold any number of them.
+    // Count long numbers separately. `#valueCount` grows at commas, so it does not limit how many
+    // numbers there are in malformed input that has no commas.
     if (++this.#longNumberCount > this.#valuesMax) throw this.#tooManyValues();
     const fitsDouble = Number.isSafeInteger(Number(bytes.toString("latin1", start, end)));
     if (!fitsDouble) this.#quotePositions.push(start, end);

@@ -15,8 +15,9 @@ const DEPTH_MAX: number = 2 * (LIMITS.transactionDepth.value + 1);
 
 const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations in txn request");
 /**
- * The fields allowed per transaction operation: enough for one compare, plus one range request in
- * each branch, with all options set.
+ * How many fields are allowed for each of the `maxTxnOps` operations. That limit applies to each of
+ * a transaction's three lists. So this covers one compare, one range request in `success` and one
+ * in `failure`, with all options set.
  */
 const FIELDS_PER_OPERATION = 36;
 
