@@ -176,7 +176,7 @@ export class QuorateClient extends KeySpace {
     const isDefaultTimeout = passedOptions.get("timeoutMs") === null;
     const calls: CallRunner = new CallRunner(context, {
       timeoutMs,
-      isDefaultTimeout: isDefaultTimeout,
+      isDefaultTimeout,
       sessions,
     });
     const leases: LeaseCalls = new LeaseCalls(calls);

@@ -58,7 +58,7 @@ test("simulator: a restore may discard newer entries, but must not change the en
   });
   const cluster = new Deployment(stage, { name: "main", hosts: ["n1"] });
   const run = (): Promise<void> =>
-    runExclusively(stage.promises, async () => {
+    runExclusively(stage.promiseLoop, async () => {
       cluster.start();
       assert.ok(await stage.runUntil(() => cluster.leader !== null, 5000));
       await stage.runFor(2000);

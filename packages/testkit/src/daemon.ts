@@ -31,7 +31,7 @@ export interface DaemonOptions {
   readonly program?: string | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /** Called when the process exits unexpectedly. */
-  readonly onUnexpectedExit?: (end: DaemonExit) => void;
+  readonly onUnexpectedExit?: (exit: DaemonExit) => void;
 }
 
 export interface LaunchOptions {

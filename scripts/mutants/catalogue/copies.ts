@@ -87,7 +87,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "overtaken-member-keeps-running",
     file: FORKS,
-    find: "else this.#onSuperseded(evidence);",
+    find: "else this.#onLosingFork(evidence);",
     replace: "",
   },
   {

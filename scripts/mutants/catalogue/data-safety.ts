@@ -190,7 +190,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "health-ignores-diverged-states",
     file: "packages/cli/src/cluster/health/findings.ts",
-    find: "{ reasons: stateMismatches(members, facts) },",
+    find: "{ reasons: stateMismatches(members, report) },",
     replace: "",
     test: "packages/cli/test/dash-state/one-judgement.test.ts",
   },

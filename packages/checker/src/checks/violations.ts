@@ -62,7 +62,7 @@ export function windowViolation(
   return createViolation(compiled, {
     tier,
     problem: "notLinearizable",
-    opIds: opIds,
+    opIds,
     culprit,
     explanation: explainWindow(compiled, partition, window),
   });
@@ -166,15 +166,15 @@ function describeFinalState(
 function describeValue(
   { table, operations }: CompiledHistory,
   { firstOpId, endOpId }: Partition,
-  value: number,
+  valueId: number,
 ): string {
-  if (value === ABSENT) return "nothing";
+  if (valueId === ABSENT) return "nothing";
   for (let opId = firstOpId; opId < endOpId; opId++) {
     const writeAccesses = table.accessesOf(opId, ACCESS_WRITE);
     const operation = operations[table.historyIndex[opId] ?? -1];
     if (
       operation === undefined ||
-      !writeAccesses.some((access) => table.accessValue[access] === value)
+      !writeAccesses.some((access) => table.accessValue[access] === valueId)
     ) {
       continue;
     }

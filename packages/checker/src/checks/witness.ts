@@ -14,7 +14,7 @@ export type PositionOf = (opId: number) => number;
  * - `none`: the recorded order failed at the operation `suspect`. Another order may still be valid.
  * - `untold`: no result, because too few operations have a recorded position.
  */
-export type WitnessOutcome =
+export type RecordedOrderOutcome =
   | { readonly kind: "order" }
   | { readonly kind: "none"; readonly suspect: number }
   | { readonly kind: "untold" };
@@ -29,7 +29,7 @@ export function replayRecordedOrder(
   compiled: CompiledHistory,
   partition: Partition,
   positionOf: PositionOf,
-): WitnessOutcome {
+): RecordedOrderOutcome {
   const { table } = compiled;
   const positioned: number[] = [];
   const unpositionedReads: number[] = [];
@@ -45,8 +45,8 @@ export function replayRecordedOrder(
   const order = orderByPosition(table, positioned, positionOf);
   const replay = new Replay(compiled, partition, {
     positioned: order,
-    unpositionedReads: unpositionedReads,
-    unpositionedWrites: unpositionedWrites,
+    unpositionedReads,
+    unpositionedWrites,
   });
   return replay.run() ? { kind: "order" } : { kind: "none", suspect: replay.failedOpId };
 }

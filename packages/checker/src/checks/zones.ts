@@ -17,10 +17,10 @@ export type ZonesOutcome =
 /** The interval spanned by one value's write and reads. */
 interface Zone {
   /** The earliest end time among the value's write and reads. */
-  firstEnd: number;
+  firstEndTime: number;
   firstEndOpId: number;
   /** The latest call time among the value's write and reads. */
-  lastCall: number;
+  lastCallTime: number;
   lastCallOpId: number;
   writer: number;
 }
@@ -43,9 +43,9 @@ export function checkZones(compiled: CompiledHistory, partition: Partition): Zon
   const zones = buildZones(compiled, partition);
   if (zones === null) return { kind: "notApplicable" };
   const { table } = compiled;
-  for (const { writer, firstEnd, firstEndOpId, lastCallOpId } of zones) {
+  for (const { writer, firstEndTime, firstEndOpId, lastCallOpId } of zones) {
     if (writer === NO_OP_ID) return { kind: "none", opIds: [lastCallOpId] };
-    if (writer === INITIAL_WRITER || firstEnd >= (table.callTime[writer] ?? 0)) continue;
+    if (writer === INITIAL_WRITER || firstEndTime >= (table.callTime[writer] ?? 0)) continue;
     return { kind: "none", opIds: [writer, firstEndOpId] };
   }
   const conflict = findConflict(zones);
@@ -61,17 +61,18 @@ function definingOps({ writer, firstEndOpId, lastCallOpId }: Zone): number[] {
 
 /** Finds two values, each of which would have to precede the other. */
 function findConflict(zones: readonly Zone[]): readonly [Zone, Zone] | null {
-  const forward = zones.filter((zone) => zone.firstEnd < zone.lastCall);
-  forward.sort((a, b) => a.firstEnd - b.firstEnd);
+  const forward = zones.filter((zone) => zone.firstEndTime < zone.lastCallTime);
+  forward.sort((a, b) => a.firstEndTime - b.firstEndTime);
   for (let at = 1; at < forward.length; at++) {
     const [before, after] = [forward[at - 1], forward[at]];
     if (before === undefined || after === undefined) break;
-    if (after.firstEnd < before.lastCall) return [before, after];
+    if (after.firstEndTime < before.lastCallTime) return [before, after];
   }
   for (const zone of zones) {
-    if (zone.firstEnd < zone.lastCall) continue;
-    const enclosing = lastZoneStartingBefore(forward, zone.lastCall);
-    if (enclosing !== undefined && zone.firstEnd < enclosing.lastCall) return [enclosing, zone];
+    if (zone.firstEndTime < zone.lastCallTime) continue;
+    const enclosing = lastZoneStartingBefore(forward, zone.lastCallTime);
+    if (enclosing !== undefined && zone.firstEndTime < enclosing.lastCallTime)
+      return [enclosing, zone];
   }
   return null;
 }
@@ -81,7 +82,7 @@ function findConflict(zones: readonly Zone[]): readonly [Zone, Zone] | null {
  * zone in `forward` can contain `time`.
  */
 function lastZoneStartingBefore(forward: readonly Zone[], time: number): Zone | undefined {
-  return forward[countWhile(forward, (zone) => zone.firstEnd < time) - 1];
+  return forward[countWhile(forward, (zone) => zone.firstEndTime < time) - 1];
 }
 
 /** Returns null if the key has anything other than reads and puts of unique values. */
@@ -94,7 +95,7 @@ function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | n
   const initial = initialValues[firstKeyIndex] ?? ABSENT;
   zones[initial === ABSENT ? absentZoneIndex : initial - firstValueId] = {
     ...newZone(),
-    firstEnd: -Infinity,
+    firstEndTime: -Infinity,
     writer: INITIAL_WRITER,
   };
   for (let opId = firstOpId; opId < endOpId; opId++) {
@@ -109,7 +110,7 @@ function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | n
 
 function newZone(): Zone {
   const opIds = { firstEndOpId: NO_OP_ID, lastCallOpId: NO_OP_ID, writer: NO_OP_ID };
-  return { firstEnd: Infinity, lastCall: -Infinity, ...opIds };
+  return { firstEndTime: Infinity, lastCallTime: -Infinity, ...opIds };
 }
 
 /** Adds an operation to a zone. Returns false for a second writer of the value, or a delete. */
@@ -124,12 +125,12 @@ function tryAddToZone(zone: Zone, table: OperationTable, opId: number): boolean 
   // If a read and the write end at the same time, record the read. A write with an unknown outcome
   // has no end time of its own, and is given that of the read that observed it. So the read is the
   // operation to show in a violation report.
-  if (end < zone.firstEnd || (end === zone.firstEnd && table.readOnly[opId] === 1)) {
-    zone.firstEnd = end;
+  if (end < zone.firstEndTime || (end === zone.firstEndTime && table.readOnly[opId] === 1)) {
+    zone.firstEndTime = end;
     zone.firstEndOpId = opId;
   }
-  if (call > zone.lastCall) {
-    zone.lastCall = call;
+  if (call > zone.lastCallTime) {
+    zone.lastCallTime = call;
     zone.lastCallOpId = opId;
   }
   return true;

@@ -77,7 +77,7 @@ function collectValueUsage(
     recordRangeRead(table, opId, usage, firstKeyIndex);
     const end = table.firstAccess[opId + 1] ?? 0;
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
-      recordAccess(table, opId, access, { use: usage, partition });
+      recordAccess(table, opId, access, { usage, partition });
     }
   }
   return usage;
@@ -100,7 +100,7 @@ function recordAccess(
   table: OperationTable,
   opId: number,
   access: number,
-  { use: usage, partition }: { readonly use: ValueUsage; readonly partition: Partition },
+  { usage, partition }: { readonly usage: ValueUsage; readonly partition: Partition },
 ): void {
   const keyIndex = (table.accessKeyIndex[access] ?? 0) - partition.firstKeyIndex;
   const value = table.accessValue[access] ?? 0;

@@ -98,7 +98,7 @@ function formatCount(number: number): string {
 /** One line of the drawing. */
 interface TimelineRow {
   readonly operation: Operation;
-  readonly mark: string;
+  readonly label: string;
 }
 
 /**
@@ -116,10 +116,10 @@ function drawTimeline(
 ): string[] {
   const lines = operations.slice(0, TIMELINE_ROWS_MAX).map((operation, at) => ({
     operation,
-    mark: `${operation === culprit ? "✗" : " "} ${rowLabel(at)}`,
+    label: `${operation === culprit ? "✗" : " "} ${rowLabel(at)}`,
   }));
   for (const operation of writers.slice(0, TIMELINE_ROWS_MAX)) {
-    lines.push({ operation, mark: "  ·" });
+    lines.push({ operation, label: "  ·" });
   }
   lines.sort((a, b) => a.operation.call - b.operation.call);
   const drawn = drawLines(lines);
@@ -135,10 +135,10 @@ function rowLabel(at: number): string {
 function drawLines(lines: readonly TimelineRow[]): string[] {
   const columnOf = timeColumns(lines.map(({ operation }) => operation));
   const firstCallTime = Math.min(...lines.map(({ operation }) => operation.call));
-  const table = lines.map(({ mark, operation }) => {
+  const table = lines.map(({ label, operation }) => {
     const end = returnTimeOf(operation);
     const times = [operation.call - firstCallTime, end === Infinity ? null : end - firstCallTime];
-    return [mark, operation.client, describeShort(operation), ...times.map(formatTime)];
+    return [label, operation.client, describeShort(operation), ...times.map(formatTime)];
   });
   const heading = ["", "client", "operation", "call", "return"];
   const widths = heading.map((name, column) =>

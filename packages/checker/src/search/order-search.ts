@@ -39,7 +39,7 @@ export class OrderSearch {
   readonly #exactMemo: ExactMemo | null;
   readonly #hashMemo: HashMemo;
   /** For each value, how many unplaced operations must read it, and how many may write it. */
-  readonly #valueDemand: RemainingValueUses;
+  readonly #remainingValueUses: RemainingValueUses;
   /**
    * Two random 32-bit words per operation. The XOR of all placed operations' words is a hash of the
    * set of placed operations (Zobrist hashing).
@@ -91,7 +91,7 @@ export class OrderSearch {
     this.states = new StateSpace(problem);
     this.#exactMemo = memo === "exact" ? new ExactMemo() : null;
     this.#hashMemo = new HashMemo(memo === "exact" ? MEMO_SLOTS_MAX : memo);
-    this.#valueDemand = new RemainingValueUses(problem);
+    this.#remainingValueUses = new RemainingValueUses(problem);
     const { opIds, events, required } = problem;
     const size = opIds.length;
     this.#zobristHigh = randomWords(size, 0x2545f491);
@@ -152,7 +152,7 @@ export class OrderSearch {
   /** The operations of the longest order that was found, and the state after it. */
   longestOrder(): { readonly opIds: readonly number[]; readonly state: number } {
     const opIds = Array.from(this.#longestOrder, (opIndex) => this.problem.opIds[opIndex] ?? 0);
-    return { opIds: opIds, state: this.#longestOrderState };
+    return { opIds, state: this.#longestOrderState };
   }
 
   /** The index in `problem.opIds` of the operation that returns at `furthestEvent`, or -1. */
@@ -219,12 +219,12 @@ export class OrderSearch {
     // Placing a valid read immediately never rules out a solution, so backtracking tries no
     // alternative to it.
     const isForced = isRequired && table.readOnly[opId] === 1 && state === this.#state;
-    this.#valueDemand.remove(opId, isRequired);
+    this.#remainingValueUses.remove(opId, isRequired);
     if (!isForced) {
       this.#toggleHash(opIndex);
       if (!this.#keepsNeededValues(opId) || !this.#addToMemo(opIndex, state)) {
         this.#toggleHash(opIndex);
-        this.#valueDemand.restore(opId, isRequired);
+        this.#remainingValueUses.restore(opId, isRequired);
         return false;
       }
       this.#toggleHash(opIndex);
@@ -253,7 +253,10 @@ export class OrderSearch {
     for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
       if (table.accessKind[access] !== ACCESS_WRITE) continue;
       const current = this.states.valueAt(this.#state, table.accessKeyIndex[access] ?? 0);
-      if (current !== table.accessValue[access] && !this.#valueDemand.mayOverwrite(current)) {
+      if (
+        current !== table.accessValue[access] &&
+        !this.#remainingValueUses.mayOverwrite(current)
+      ) {
         return false;
       }
     }
@@ -310,7 +313,7 @@ export class OrderSearch {
       this.#state = this.#stackState[this.#depth] ?? 0;
       this.#toggleHash(opIndex);
       this.#isPlaced[opIndex] = 0;
-      this.#valueDemand.restore(this.problem.opIds[opIndex] ?? 0, isRequired);
+      this.#remainingValueUses.restore(this.problem.opIds[opIndex] ?? 0, isRequired);
       if (isRequired) this.#requiredLeft++;
       this.#relinkOperation(opIndex);
       if (this.#stackForced[this.#depth] === 1) continue;

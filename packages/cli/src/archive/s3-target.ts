@@ -55,7 +55,7 @@ export class S3Target implements ArchiveTarget {
       name,
       body,
       headers: IF_ABSENT_HEADERS,
-      acceptedStatuses: acceptedStatuses,
+      acceptedStatuses,
     });
     if (reply.status === PRECONDITION_FAILED) await requireSameBytes(this, name, body);
   }
@@ -69,7 +69,7 @@ export class S3Target implements ArchiveTarget {
       method: "POST",
       name,
       query: { uploads: "" },
-      expectedXmlRoot: expectedXmlRoot,
+      expectedXmlRoot,
     });
     const query = { uploadId: elementText(String(initiateReply.body), "UploadId") ?? "" };
     try {
@@ -202,7 +202,7 @@ export class S3Target implements ArchiveTarget {
         method: "PUT",
         name: PROBE_OBJECT_NAME,
         headers: IF_ABSENT_HEADERS,
-        acceptedStatuses: acceptedStatuses,
+        acceptedStatuses,
       });
       this.#hasConditionalWrites ||= status === PRECONDITION_FAILED;
     }

@@ -179,7 +179,7 @@ export async function runCommandLine(
       (commandNamed(program, program.args[0]) ?? program).outputHelp();
       return exitCodeOf("done");
     }
-    return reportFailure(error, { program, processContext: processContext, hints });
+    return reportFailure(error, { program, processContext, hints });
   }
 }
 

@@ -16,7 +16,7 @@ export interface ClusterState {
   /** The nodes whose processes were started on this machine. */
   readonly local: readonly LocalNode[];
   /** When those processes were last polled. */
-  readonly localAtMs: number;
+  readonly localPolledAtMs: number;
   /** The time of the dashboard's last clock tick. */
   readonly clockMs: number;
   /** The lines of the event list. */

@@ -11,7 +11,7 @@ export interface ObservedState {
   readonly links: ReadonlyMap<string, NodeLink>;
   readonly local: readonly LocalNode[];
   /** When the local processes were last polled. */
-  readonly localAtMs: number;
+  readonly localPolledAtMs: number;
 }
 
 /**
@@ -19,12 +19,13 @@ export interface ObservedState {
  * dashboard shows, plus one for each local process that has no connection.
  */
 export function observationsOf(state: ObservedState): NodeObservation[] {
-  const { links, local, localAtMs } = state;
+  const { links, local, localPolledAtMs } = state;
   const linkObservations = shownLinks(state).map((link) => {
     const node = local.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
     // A node that has sent something since the last poll is running, whatever the poll found.
-    const hasMessageSincePoll = link.linkState === "live" && (link.lastMessageMs ?? 0) > localAtMs;
+    const hasMessageSincePoll =
+      link.linkState === "live" && (link.lastMessageMs ?? 0) > localPolledAtMs;
     const localProcess = node === undefined ? null : toKnownProcess(node, hasMessageSincePoll);
     const queried = { id, address: link.address, local: localProcess };
     return observeNode(queried, answerFromLink(link), node?.starting ?? null);

@@ -56,7 +56,7 @@ export function emptyCluster(atMs: number): ClusterState {
   return {
     links: new Map(),
     local: [],
-    localAtMs: atMs,
+    localPolledAtMs: atMs,
     clockMs: atMs,
     feed: [],
     samples: [],
@@ -93,7 +93,7 @@ function applyInput(state: ClusterState, input: DashInput, atMs: number): Cluste
       return link === undefined ? state : applyReport(state, link, input.report, atMs);
     }
     case "local":
-      return { ...state, local: input.nodes, localAtMs: atMs };
+      return { ...state, local: input.nodes, localPolledAtMs: atMs };
     case "note":
       return withFeedNote(state, atMs, input.note);
     case "entries":
@@ -261,13 +261,13 @@ function endLink(
   // `problem.verdict` is the link state that the problem implies. `connecting` means only that the
   // connection dropped, and not why. So a link that is already known to be unavailable keeps its
   // more specific state. The next attempt will distinguish a dead process from a network failure.
-  const keepsVerdict = problem.verdict === "connecting" && isUnavailable(link.linkState);
-  const linkState = keepsVerdict ? link.linkState : problem.verdict;
+  const keepsLinkState = problem.verdict === "connecting" && isUnavailable(link.linkState);
+  const linkState = keepsLinkState ? link.linkState : problem.verdict;
   const changed = linkState !== link.linkState;
   const lostAtMs = link.lostAtMs ?? link.lastMessageMs ?? atMs;
   const next: NodeLink = {
     ...link,
-    linkState: linkState,
+    linkState,
     sinceMs: changed ? atMs : link.sinceMs,
     problem: problem.text,
     retryAtMs,

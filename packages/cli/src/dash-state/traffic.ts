@@ -94,8 +94,8 @@ function takeSample(
   }
   return {
     atMs,
-    writesPerSecond: writesPerSecond,
-    readsPerSecond: readsPerSecond,
+    writesPerSecond,
+    readsPerSecond,
     ...latenciesOf((writesPerSecond ?? 0) > 0 ? leader : null),
     uncommitted: leader === null ? null : leader.lastLogIndex - leader.commitIndex,
     roundTripsMs: new Map(

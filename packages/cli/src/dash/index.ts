@@ -100,7 +100,7 @@ async function runFullScreen(runtime: DashRuntime, options: DashOptions): Promis
     onChange: (listener) => dashboard.onChange(listener),
     press: (input, key) => dashboard.press(input, key),
     paste: (text) => dashboard.paste(text),
-    point: (at) => dashboard.handleMouse(at),
+    handleMouse: (at) => dashboard.handleMouse(at),
   };
   const outcome = await runScreen(content, runtime.quit, options, () => runtime.open());
   const isStandaloneLiveView = (options.replay ?? options.caption) === undefined;
@@ -136,7 +136,7 @@ export async function runScreen<Ending>(
       style: styleOf(options, true),
       framesPerSecond: Math.min(30, Math.max(1, options.fps)),
       hasKeyboard: stdin.isTTY,
-      hasMouse: stdin.isTTY && options.mouse === true && content.point !== undefined,
+      hasMouse: stdin.isTTY && options.mouse === true && content.handleMouse !== undefined,
       stdin,
       stdout,
       stderr,

@@ -70,7 +70,7 @@ export class PlainLog {
   }
 
   #queueSummaryIfChanged(view: ClusterView): void {
-    const model = { view, hint: this.#options.rewriteHint };
+    const model = { view, rewriteCommands: this.#options.rewriteHint };
     const conditions = view.rows.map((row) => `${row.id} ${row.condition}`).join(" ");
     const { reasons, term, up, size } = view.report;
     const summaryKey = [view.health, term, up, size, conditions, ...reasons].join(" ");

@@ -339,9 +339,12 @@ function chooseEtcdPort(flags: EtcdFlags, folder: DeploymentFolder): number | nu
 }
 
 /** The URLs for etcd's clients. Empty without that API. */
-function etcdUrls({ nodes }: Deployment, portAt: (node: PlannedNode) => number | null): string[] {
+function etcdUrls(
+  { nodes }: Deployment,
+  etcdPortOf: (node: PlannedNode) => number | null,
+): string[] {
   return nodes.flatMap((node) => {
-    const port = portAt(node);
+    const port = etcdPortOf(node);
     return port === null ? [] : `https://${formatAddress({ host: hostOf(node), port })}`;
   });
 }

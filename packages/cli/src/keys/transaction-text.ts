@@ -56,7 +56,7 @@ const CONDITION_PATTERN =
 
 interface ReadOptions {
   /** Called before each part is read: the conditions, the success requests and the failure requests. */
-  readonly showPrompt: (part: string) => void;
+  readonly showPrompt: (prompt: string) => void;
   /** Whether any input after the transaction is an error. */
   readonly mustReachEnd: boolean;
 }
@@ -207,7 +207,7 @@ function parseCondition(line: string): Compare {
 /** The operation on one line of a transaction. */
 export type ParsedTxnStep = Step<PutAnswer | ListAnswer | DeleteAnswer>;
 
-type OnRequest = (step: ParsedTxnStep) => void;
+type OnStep = (step: ParsedTxnStep) => void;
 
 const WORD_PATTERN =
   /(?:"(?<quoted>(?:[^"\\]|\\.)*)"|'(?<raw>[^']*)'|(?<bare>[^"'\s]\S*))(?:\s+|$)/uy;
@@ -233,7 +233,7 @@ function parseRequest(line: string): ParsedTxnStep {
   throw new CommandError("usage", "expected a request: get, put or del");
 }
 
-function addPut(program: Command, onStep: OnRequest): void {
+function addPut(program: Command, onStep: OnStep): void {
   addPutFlags(addKeyArgument(program.command("put")).argument("[value]")).action(
     (key: string, value: string | undefined, flags: KeyFlags & PutChoiceFlags) => {
       if (value === undefined && !flags.ignoreValue) {
@@ -245,14 +245,14 @@ function addPut(program: Command, onStep: OnRequest): void {
   );
 }
 
-function addGet(program: Command, onStep: OnRequest): void {
+function addGet(program: Command, onStep: OnStep): void {
   addSelectFlags(addRangeArguments(program.command("get"))).action(
     (key: string, end: string | undefined, flags: RangeFlags & SelectFlags) =>
       onStep(op.list(parseKeySelection(key, end, flags).keys, parseSelectFlags(flags))),
   );
 }
 
-function addDel(program: Command, onStep: OnRequest): void {
+function addDel(program: Command, onStep: OnStep): void {
   addRangeArguments(program.command("del"))
     .option("--prev-kv", "", false)
     .action((key: string, end: string | undefined, flags: RangeFlags & { prevKv: boolean }) =>

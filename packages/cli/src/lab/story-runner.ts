@@ -18,7 +18,7 @@ export interface Story {
   /** The Raft rule that the story demonstrates. */
   readonly rule: string;
   /** Further reading, usually a section of the paper or the dissertation. */
-  readonly read: string;
+  readonly furtherReading: string;
   play(lab: StoryRunner): Promise<void>;
 }
 
@@ -30,8 +30,8 @@ export interface Simulation {
   readonly captions: readonly [string, string];
 }
 
-export function formatFurtherReading({ read }: Story): string {
-  return `Read next: ${read}${read.includes("§") ? " (at raft.github.io)" : ""}`;
+export function formatFurtherReading({ furtherReading }: Story): string {
+  return `Read next: ${furtherReading}${furtherReading.includes("§") ? " (at raft.github.io)" : ""}`;
 }
 
 /**

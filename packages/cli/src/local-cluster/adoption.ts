@@ -64,7 +64,7 @@ async function findUnrecordedProcess(
  * @throws CommandError `localConflict` if the cluster's folder is a copy of another folder: any
  * node that replies belongs to the original.
  */
-export async function adoptUnrecorded(
+export async function adoptRunningNodes(
   cluster: LocalCluster,
   nodes: readonly LocalNodeReport[],
 ): Promise<LaunchedNode[]> {

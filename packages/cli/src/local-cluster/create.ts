@@ -197,7 +197,7 @@ export async function planCluster(
   await checkPorts(nodes, {
     stateRoot,
     existing: null,
-    portsBeingFreed: portsBeingFreed,
+    portsBeingFreed,
     httpAndEtcdPorts,
   });
   return {

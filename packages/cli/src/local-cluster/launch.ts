@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
-import { adoptUnrecorded, type LaunchedNode } from "./adoption.ts";
+import { adoptRunningNodes, type LaunchedNode } from "./adoption.ts";
 import { checkPorts } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { UnfinishedStartError } from "./processes/readiness.ts";
@@ -45,7 +45,7 @@ export async function launchNodes(
   ids: readonly NodeId[],
   options: LaunchOptions,
 ): Promise<LaunchedNode[]> {
-  const alreadyRunning = await adoptUnrecorded(
+  const alreadyRunning = await adoptRunningNodes(
     cluster,
     ids.map((id) => cluster.node(id)),
   );

@@ -43,7 +43,7 @@ export function findSetAside(stateRoot: string, name: string): SetAsideCluster |
 }
 
 /** Whether the cluster that replaces the set-aside one has finished its restore. */
-export function isSuperseded({ clusterFolder, file }: SetAsideCluster): boolean {
+export function isReplacementComplete({ clusterFolder, file }: SetAsideCluster): boolean {
   // Read `cluster.json` directly. The usual lookup rebuilds a missing file from the nodes' logs,
   // and the result would not show an unfinished restore.
   const current = readStoredCluster(clusterFolder, file.name);

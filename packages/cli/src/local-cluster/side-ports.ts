@@ -35,7 +35,7 @@ export function httpAddressesOf(file: ClusterFile): string[] {
   });
 }
 
-export function sidePortsOf(file: ClusterFile): RequestedPorts {
+export function httpAndEtcdPortsOf(file: ClusterFile): RequestedPorts {
   const [first] = file.nodes;
   if (first === undefined) return {};
   return {
@@ -145,7 +145,7 @@ export async function planPortOffsets(
 }
 
 /** Sets the ports of an existing cluster. The caller must hold its lock. @throws CommandError */
-export async function updateSidePorts(
+export async function updateHttpAndEtcdPorts(
   cluster: LocalCluster,
   requested: RequestedPorts,
 ): Promise<void> {
@@ -174,7 +174,7 @@ function describeCurrentSetting(
   if (after[sidePortKey] === undefined) return "with etcd's API";
   const isEnablingEtcd = sidePortKey === "etcdPortOffset" && current[sidePortKey] === undefined;
   if (isEnablingEtcd) return "without etcd's API";
-  const { etcd, httpPort } = sidePortsOf(current);
+  const { etcd, httpPort } = httpAndEtcdPortsOf(current);
   const port = sidePortKey === "etcdPortOffset" ? etcd : httpPort;
   return port === undefined
     ? `without this ${FLAG_BY_SIDE_PORT[sidePortKey]}`

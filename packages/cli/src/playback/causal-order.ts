@@ -16,7 +16,7 @@ export interface OrderedEvent {
    * Links a message's send event to its receive event, and vice versa. Null if no trace shows the
    * other event.
    */
-  partner: OrderedEvent | null;
+  matchingEvent: OrderedEvent | null;
 }
 
 /** The sends and receipts of one message and of its identical retries. */
@@ -68,7 +68,7 @@ export function causalOrder(
     if (event === undefined) return { order, shifts };
     remaining.get(event.nodeId)?.pop();
     const atMs = Math.max(timeOf(event), order.at(-1)?.atMs ?? -Infinity);
-    const ordered: OrderedEvent = { event, atMs, partner: null };
+    const ordered: OrderedEvent = { event, atMs, matchingEvent: null };
     order.push(ordered);
     const group = groups.get(event);
     if (group !== undefined) matchSendAndReceipt(group, ordered);
@@ -121,8 +121,8 @@ function matchSendAndReceipt(group: MessageGroup, ordered: OrderedEvent): void {
   group.unmergedReceipts -= 1;
   const send = inFlight.shift();
   if (send === undefined) return;
-  send.partner = ordered;
-  ordered.partner = send;
+  send.matchingEvent = ordered;
+  ordered.matchingEvent = send;
 }
 
 function groupByMessage(eventsByNode: EventsByNode): Map<TraceEvent, MessageGroup> {

@@ -22,8 +22,8 @@ export interface DecisionContext {
 }
 
 /**
- * A step that a node takes in the election for `term`, such as becoming a candidate. `turn` is the
- * kind of step, and `sentence` describes it to the user.
+ * A step that a node takes in the election for `term`, such as becoming a candidate.
+ * `transitionKind` is the kind of step, and `sentence` describes it to the user.
  */
 export type TermTransition = Omit<TransitionFact, "kind"> & { readonly term: number };
 
@@ -32,23 +32,23 @@ export function describeTransition(reason: Transition, context: DecisionContext)
   const { currentTerm: term } = view;
   const nextTerm = term + 1;
   const lostLeaderTransition = (consequenceClause: string): TermTransition => ({
-    turn: "lostLeader",
+    transitionKind: "lostLeader",
     term: nextTerm,
     sentence: `${id} loses its connection to the leader ${peer} and cannot reconnect${consequenceClause}.`,
-    lost: peer,
+    lostLeaderId: peer,
   });
   const preVoteTransition = (cause: string): TermTransition => ({
-    turn: "preVote",
+    transitionKind: "preVote",
     term: nextTerm,
     sentence: `${cause}, so it ${view.role === "preCandidate" ? "repeats its" : "starts a"} pre-vote for term ${nextTerm}.`,
   });
   const candidateTransition = (cause: string): TermTransition => ({
-    turn: "candidate",
+    transitionKind: "candidate",
     term: nextTerm,
     sentence: `${cause}: it becomes a candidate in term ${nextTerm} and votes for itself, which counts once it is on disk.`,
   });
   const otherTransition = (verbPhrase: string): TermTransition => ({
-    turn: "other",
+    transitionKind: "other",
     term: view.role === "candidate" ? term : nextTerm,
     sentence: `${id} ${verbPhrase}.`,
   });
@@ -77,7 +77,7 @@ export function describeTransition(reason: Transition, context: DecisionContext)
     case "votesWon": {
       const votes = `the vote${supporters.length === 1 ? "" : "s"} of ${formatList(supporters)}`;
       const sentence = `${id} wins term ${term} with ${votes}, and appends an empty entry ${view.lastLogIndex + 1}.`;
-      return { turn: "won", term, sentence };
+      return { transitionKind: "won", term, sentence };
     }
     case "preVotesLost":
       return otherTransition("can no longer get a majority of pre-votes, and is a follower again");

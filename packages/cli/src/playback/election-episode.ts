@@ -85,8 +85,8 @@ export function electionEpisode(
         ),
   ).map((one) => ({
     ...one,
-    foldRule: electionFoldRule(one.ordered),
-    isImplied: isOwnVotePersisted(one.ordered),
+    foldRule: electionFoldRule(one.orderedEvent),
+    isImplied: isOwnVotePersisted(one.orderedEvent),
   }));
   const steps = eventSteps.map(({ step }) => step);
   const reducedSteps = withFoldedPreVotes(orderedEvents, dropUnansweredSends(eventSteps, coverage));
@@ -106,7 +106,7 @@ export function electionEpisode(
 }
 
 function isCampaign({ fact }: TraceEvent): boolean {
-  if (fact.kind === "turn") return fact.turn !== "other";
+  if (fact.kind === "turn") return fact.transitionKind !== "other";
   return "message" in fact && fact.message.type.includes("Vote");
 }
 
@@ -117,12 +117,12 @@ function isCampaign({ fact }: TraceEvent): boolean {
  * shown only if no other message of its type is shown on that link.
  */
 function isRedundantSend(
-  { message, receipt, from, to }: Delivery,
+  { message, receiveEvent, from, to }: Delivery,
   orderedEvent: OrderedEvent,
   orderedEvents: readonly OrderedEvent[],
   coverage: TraceCoverage,
 ): boolean {
-  if (receipt !== null || !message.type.startsWith("AppendEntries")) return false;
+  if (receiveEvent !== null || !message.type.startsWith("AppendEntries")) return false;
   const isSameTypeOnLink = (
     { event }: OrderedEvent,
     nodeId: NodeId,
@@ -154,11 +154,11 @@ function dropEarlierAttempts(orderedEvents: readonly OrderedEvent[]): readonly O
   if (lastFailureIndex < 0) return orderedEvents;
   const attemptStarts: number[] = [];
   let inFlight = 0;
-  for (const [at, { event, partner, atMs }] of orderedEvents.entries()) {
+  for (const [at, { event, matchingEvent, atMs }] of orderedEvents.entries()) {
     const isQuiet =
       inFlight === 0 && atMs - (orderedEvents[at - 1]?.atMs ?? -Infinity) >= ATTEMPT_GAP_MIN_MS;
     if (isQuiet && startsAttempt(event)) attemptStarts.push(at);
-    if (partner !== null) inFlight += event.fact.kind === "send" ? 1 : -1;
+    if (matchingEvent !== null) inFlight += event.fact.kind === "send" ? 1 : -1;
   }
   return orderedEvents.slice(
     attemptStarts.find((at) => at > lastFailureIndex) ?? attemptStarts.at(-1),
@@ -199,8 +199,8 @@ function dropEventsAfterElection(
       (one.atMs <= electionEnd.atMs + RESULT_WINDOW_MS && isInNewTermOrAtLeader(one, term)),
   );
   const kept = orderedEvents.slice(0, orderedEvents.indexOf(lastRelevant ?? electionEnd) + 1);
-  for (const { partner } of orderedEvents.slice(kept.length)) {
-    if (partner !== null) partner.partner = null;
+  for (const { matchingEvent } of orderedEvents.slice(kept.length)) {
+    if (matchingEvent !== null) matchingEvent.matchingEvent = null;
   }
   return kept;
 }

@@ -33,8 +33,8 @@ export function isOwnVotePersisted({ event }: OrderedEvent): boolean {
 
 export function electionFoldRule(orderedEvent: OrderedEvent): FoldRule | undefined {
   const { nodeId, fact } = orderedEvent.event;
-  if (fact.kind === "turn" && fact.lost !== undefined) {
-    const predicate = `lose their connections to the leader ${fact.lost}`;
+  if (fact.kind === "turn" && fact.lostLeaderId !== undefined) {
+    const predicate = `lose their connections to the leader ${fact.lostLeaderId}`;
     return foldByClause(nodeId, (names) => `One after another, ${names} ${predicate}`);
   }
   const delivery = toDelivery(orderedEvent);
@@ -59,8 +59,8 @@ export function electionFoldRule(orderedEvent: OrderedEvent): FoldRule | undefin
  * recipient's role or term.
  */
 function replyFoldRule(delivery: Delivery): FoldRule | undefined {
-  const { from, to, message, receipt } = delivery;
-  if (receipt === null || describeEffect(receipt) !== null) return undefined;
+  const { from, to, message, receiveEvent } = delivery;
+  if (receiveEvent === null || describeEffect(receiveEvent) !== null) return undefined;
   if (message.type === "AppendEntriesReply" && message.success) {
     const storedPhrase = `have stored the log up to entry ${message.matchIndex}`;
     return foldByClause(from, (names) => `${names} tell ${to} that they ${storedPhrase}`);
@@ -75,12 +75,12 @@ function replyFoldRule(delivery: Delivery): FoldRule | undefined {
     kind: `votes for ${to} in term ${message.term}`,
     nodeId: from,
     clause: (eventSteps) =>
-      `${formatNodeNames(eventSteps)} grant their votes to ${to}${tallyClause(receipt, message)}`,
+      `${formatNodeNames(eventSteps)} grant their votes to ${to}${tallyClause(receiveEvent, message)}`,
   };
 }
 
-function voteRefusalPhrases({ ordered }: EventStep): (readonly [string, VerbPhrase])[] {
-  const delivery = toDelivery(ordered);
+function voteRefusalPhrases({ orderedEvent }: EventStep): (readonly [string, VerbPhrase])[] {
+  const delivery = toDelivery(orderedEvent);
   if (delivery?.message.type !== "RequestVoteReply") return [];
   return [
     [delivery.from, describeRefusal(delivery, delivery.message, ` to vote for ${delivery.to}`)],
@@ -102,7 +102,7 @@ function broadcastFoldRule(to: string, clause: (names: string) => string): FoldR
   };
 }
 
-function describeOutcome({ ordered: { event }, step }: EventStep): VerbPhrase | null {
+function describeOutcome({ orderedEvent: { event }, step }: EventStep): VerbPhrase | null {
   if (step.message?.verdict === "lost") return ["does not get it in time", "do not get it in time"];
   if (event.fact.kind !== "receive") return null;
   const { refusalReason } = event.fact;

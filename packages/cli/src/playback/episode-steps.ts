@@ -12,7 +12,7 @@ export type StepContent = Pick<Step, "sentence" | "message"> & Pick<EventStep, "
 
 /** A step, with the event that it describes. */
 export interface EventStep {
-  readonly ordered: OrderedEvent;
+  readonly orderedEvent: OrderedEvent;
   readonly step: Step;
   /**
    * The rule for folding this step. Folding merges similar steps into one, such as the same action
@@ -55,8 +55,8 @@ export function formatNodeNames(eventSteps: readonly EventStep[]): string {
 /**
  * Builds one step for each sentence that `describe` returns for an event. Events without a sentence
  * only update the node states that later steps show. An event of kind `turn` is a transition in an
- * election, such as becoming a candidate. Its `lost` field names a leader whose process has exited,
- * which is then shown as down.
+ * election, such as becoming a candidate. Its `lostLeaderId` field names a leader whose process has
+ * exited, which is then shown as down.
  */
 export function buildSteps(
   orderedEvents: readonly OrderedEvent[],
@@ -68,16 +68,16 @@ export function buildSteps(
   const steps: EventStep[] = [];
   const downNodeIds = new Set<NodeId>();
   let startMs: number | undefined;
-  for (const ordered of orderedEvents) {
-    const { nodeId, after, fact } = ordered.event;
+  for (const orderedEvent of orderedEvents) {
+    const { nodeId, after, fact } = orderedEvent.event;
     const initialStates = steps.length === 0 ? { statesBefore: new Map(states) } : {};
     states.set(nodeId, after);
     downNodeIds.delete(nodeId);
     if (fact.kind === "receive") downNodeIds.delete(fact.peer);
-    if (fact.kind === "turn" && fact.lost !== undefined) downNodeIds.add(fact.lost);
-    for (const { foldRule, ...content } of describe(ordered)) {
-      startMs ??= ordered.atMs;
-      const offsetMs = Math.round(ordered.atMs - startMs);
+    if (fact.kind === "turn" && fact.lostLeaderId !== undefined) downNodeIds.add(fact.lostLeaderId);
+    for (const { foldRule, ...content } of describe(orderedEvent)) {
+      startMs ??= orderedEvent.atMs;
+      const offsetMs = Math.round(orderedEvent.atMs - startMs);
       const firstStepFields = steps.length === 0 ? initialStates : {};
       const step = {
         ...content,
@@ -87,7 +87,7 @@ export function buildSteps(
         states: new Map(states),
         down: [...downNodeIds],
       };
-      steps.push({ ordered, step, foldRule });
+      steps.push({ orderedEvent, step, foldRule });
     }
   }
   return steps;

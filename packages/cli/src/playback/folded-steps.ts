@@ -32,7 +32,7 @@ export function dropUnansweredSends(
   coverage: TraceCoverage,
 ): EventStep[] {
   const lastStepBySender = new Map(eventSteps.map(({ step }, at) => [step.message?.from, at]));
-  return eventSteps.filter(({ ordered: { event, atMs } }, at) => {
+  return eventSteps.filter(({ orderedEvent: { event, atMs } }, at) => {
     if (event.fact.kind !== "send") return true;
     const { peer, isPeerDown, message } = event.fact;
     if (isPeerDown) return false;
@@ -58,8 +58,8 @@ export function foldSteps(
 ): Step[] {
   const states = new Map(statesBefore);
   return groupSteps(orderedEvents, eventSteps).map(({ steps, stateChangingSteps }, at) => {
-    for (const { ordered } of stateChangingSteps) {
-      states.set(ordered.event.nodeId, ordered.event.after);
+    for (const { orderedEvent } of stateChangingSteps) {
+      states.set(orderedEvent.event.nodeId, orderedEvent.event.after);
     }
     const [{ step }] = steps;
     const firstStep = { ...step, states: new Map(states), ...(at === 0 ? { statesBefore } : {}) };
@@ -81,7 +81,7 @@ function groupSteps(
   orderedEvents: readonly OrderedEvent[],
   eventSteps: readonly EventStep[],
 ): Group[] {
-  const stepsByEvent = Map.groupBy(eventSteps, ({ ordered }) => ordered);
+  const stepsByEvent = Map.groupBy(eventSteps, ({ orderedEvent }) => orderedEvent);
   const groups: Group[] = [];
   /**
    * For each node: the index of the last group that involves the node, the index of the last group
@@ -107,7 +107,7 @@ function groupSteps(
       // it happened as late as possible, in the last group.
       const causeGroup =
         fact.kind === "receive"
-          ? (senderGroupByEvent.get(ordered.partner) ?? groups.length - 1)
+          ? (senderGroupByEvent.get(ordered.matchingEvent) ?? groups.length - 1)
           : 0;
       const earliestGroup = Math.max(
         causeGroup,

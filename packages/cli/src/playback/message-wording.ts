@@ -13,20 +13,26 @@ export interface Delivery {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: Message;
-  readonly send: TraceEvent<MessageFact> | null;
-  readonly receipt: TraceEvent<MessageFact> | null;
+  readonly sendEvent: TraceEvent<MessageFact> | null;
+  readonly receiveEvent: TraceEvent<MessageFact> | null;
 }
 
 /**
- * Pairs a traced send or receive event with its `partner`, the matching event on the other node.
- * Returns null if the event is not a message.
+ * Pairs a traced send or receive event with its `matchingEvent`, the matching event on the other
+ * node. Returns null if the event is not a message.
  */
-export function toDelivery({ event, partner }: OrderedEvent): Delivery | null {
+export function toDelivery({ event, matchingEvent }: OrderedEvent): Delivery | null {
   if (!isMessageEvent(event)) return null;
-  const partnerEvent = partner !== null && isMessageEvent(partner.event) ? partner.event : null;
+  const partnerEvent =
+    matchingEvent !== null && isMessageEvent(matchingEvent.event) ? matchingEvent.event : null;
   const [send, receipt] =
     event.fact.kind === "send" ? [event, partnerEvent] : [partnerEvent, event];
-  return { ...messageEndpoints(event), message: event.fact.message, send, receipt };
+  return {
+    ...messageEndpoints(event),
+    message: event.fact.message,
+    sendEvent: send,
+    receiveEvent: receipt,
+  };
 }
 
 /**
@@ -40,16 +46,16 @@ export function messageStep(
   describe: (delivery: Delivery) => string | null,
   cutLinks: readonly LinkCut[] = [],
 ): StepContent[] {
-  const { event, partner, atMs } = ordered;
+  const { event, matchingEvent, atMs } = ordered;
   const delivery = toDelivery(ordered);
   if (delivery === null || !isMessageEvent(event)) return [];
   const { kind, message, isPeerDown } = event.fact;
-  if (kind === "send" && partner !== null) return [];
-  const { from, to, receipt } = delivery;
+  if (kind === "send" && matchingEvent !== null) return [];
+  const { from, to, receiveEvent } = delivery;
   const clause = describe(delivery);
   if (clause === null) return [];
   const stepMessage = { from, to, label: messageLabel(message), verdict: classifyMessage(message) };
-  if (receipt !== null) return [{ sentence: `${clause}.`, message: stepMessage }];
+  if (receiveEvent !== null) return [{ sentence: `${clause}.`, message: stepMessage }];
   const isLost = coverage.coversArrival(to, atMs);
   let outcomeClause = `; no trace shows whether it arrives`;
   if (isLost) outcomeClause = `, but ${describeLoss(stepMessage, cutLinks)}`;
@@ -85,15 +91,15 @@ export function classifyMessage(message: Message): StepMessage["verdict"] {
 
 /** Describes a message of an election and its effect on the recipient. */
 export function electionClause(delivery: Delivery): string {
-  const { from, to, message, receipt } = delivery;
+  const { from, to, message, receiveEvent } = delivery;
   switch (message.type) {
     case "PreVote":
       return `${from} asks ${to} for its pre-vote in term ${message.term}`;
     case "RequestVote": {
       const requestClause = `${from} asks ${to} for its vote in term ${message.term}`;
-      const reason = receipt?.fact.refusalReason ?? null;
+      const reason = receiveEvent?.fact.refusalReason ?? null;
       return reason === null
-        ? `${requestClause}${effectClause(receipt)}`
+        ? `${requestClause}${effectClause(receiveEvent)}`
         : `${requestClause}, and ${to} ignores the request because ${reason}`;
     }
     case "PreVoteReply":
@@ -102,11 +108,11 @@ export function electionClause(delivery: Delivery): string {
     case "TimeoutNow":
       return `${from} hands over its leadership: it tells ${to} to start an election at once`;
     case "AppendEntries":
-      return `${from} sends ${to} ${describeAppend(message)} as the leader of term ${message.term}${effectClause(receipt)}`;
+      return `${from} sends ${to} ${describeAppend(message)} as the leader of term ${message.term}${effectClause(receiveEvent)}`;
     case "AppendEntriesReply":
-      return `${appendReplyClause(delivery, message)}${effectClause(receipt)}`;
+      return `${appendReplyClause(delivery, message)}${effectClause(receiveEvent)}`;
     default:
-      return `${from} sends ${to} ${message.type} in term ${message.term}${effectClause(receipt)}`;
+      return `${from} sends ${to} ${message.type} in term ${message.term}${effectClause(receiveEvent)}`;
   }
 }
 
@@ -151,23 +157,24 @@ export function joinByPhrase(nodes: readonly (readonly [NodeId, VerbPhrase])[]):
 }
 
 function voteClause(delivery: Delivery, reply: VoteReply): string {
-  const { from, to, receipt } = delivery;
+  const { from, to, receiveEvent } = delivery;
   const voteKind = reply.type === "PreVoteReply" ? "pre-vote" : "vote";
   if (reply.voteGranted) {
-    return `${from} grants its ${voteKind} to ${to}${tallyClause(receipt, reply)}`;
+    return `${from} grants its ${voteKind} to ${to}${tallyClause(receiveEvent, reply)}`;
   }
   const [refusalPhrase] = describeRefusal(delivery, reply, ` ${to} its ${voteKind}`);
-  return `${from} ${refusalPhrase}${effectClause(receipt)}`;
+  return `${from} ${refusalPhrase}${effectClause(receiveEvent)}`;
 }
 
 export function describeRefusal(
-  { send }: Delivery,
+  { sendEvent }: Delivery,
   reply: VoteReply,
   textAfterVerb: string,
 ): VerbPhrase {
   const isVoterTermAhead = reply.type === "PreVoteReply" && reply.term >= reply.preVoteTerm;
   const reason =
-    send?.fact.refusalReason ?? (isVoterTermAhead ? `it is already in term ${reply.term}` : null);
+    sendEvent?.fact.refusalReason ??
+    (isVoterTermAhead ? `it is already in term ${reply.term}` : null);
   return reason === null
     ? [`refuses${textAfterVerb}`, `refuse${textAfterVerb}`]
     : [

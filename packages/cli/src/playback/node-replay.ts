@@ -176,7 +176,7 @@ export class NodeReplay {
     const belongsToNextTerm =
       role === "preCandidate" || (term === before.term && before.role !== "candidate");
     const transition = {
-      turn: TRANSITION_BY_ROLE[state.role],
+      transitionKind: TRANSITION_BY_ROLE[state.role],
       term: state.term + (belongsToNextTerm ? 1 : 0),
     };
     return { transitions: [{ ...transition, sentence, before }], refusal: null };

@@ -30,14 +30,14 @@ export function withFoldedPreVotes(
   orderedEvents: readonly OrderedEvent[],
   eventSteps: readonly EventStep[],
 ): EventStep[] {
-  const stepByEvent = new Map(eventSteps.map((eventStep) => [eventStep.ordered, eventStep]));
+  const stepByEvent = new Map(eventSteps.map((eventStep) => [eventStep.orderedEvent, eventStep]));
   const rounds: PreVoteRound[] = [];
   const roundByCandidate = new Map<NodeId, PreVoteRound>();
   const roundByEvent = new Map<OrderedEvent | null, PreVoteRound | undefined>();
   const startRound = (id: NodeId, openingSentence: string, lastStep: EventStep): PreVoteRound => {
     const round = {
       openingSentence,
-      term: lastStep.ordered.event.term,
+      term: lastStep.orderedEvent.event.term,
       tries: 1,
       requests: new Map(),
       replies: new Map(),
@@ -47,18 +47,18 @@ export function withFoldedPreVotes(
     roundByCandidate.set(id, round);
     return round;
   };
-  for (const ordered of orderedEvents) {
-    const { nodeId, before } = ordered.event;
-    const [eventStep, delivery] = [stepByEvent.get(ordered), toDelivery(ordered)];
-    roundByEvent.set(ordered, roundByCandidate.get(nodeId));
+  for (const orderedEvent of orderedEvents) {
+    const { nodeId, before } = orderedEvent.event;
+    const [eventStep, delivery] = [stepByEvent.get(orderedEvent), toDelivery(orderedEvent)];
+    roundByEvent.set(orderedEvent, roundByCandidate.get(nodeId));
     if (eventStep === undefined) continue;
-    if (isTransition(ordered.event, "preVote")) {
+    if (isTransition(orderedEvent.event, "preVote")) {
       const round = before.role === "preCandidate" ? roundByCandidate.get(nodeId) : undefined;
       if (round === undefined) startRound(nodeId, eventStep.step.sentence, eventStep);
       else [round.tries, round.lastStep] = [round.tries + 1, eventStep];
     } else if (delivery?.message.type === "PreVote") {
       const { from, to, message } = delivery;
-      let round = roundByEvent.get(ordered.partner) ?? roundByCandidate.get(from);
+      let round = roundByEvent.get(orderedEvent.matchingEvent) ?? roundByCandidate.get(from);
       // If the sender's trace is missing, no event marks the start of its round. So a request with
       // a different term starts a new round.
       if (round?.term !== message.term) {
@@ -66,10 +66,10 @@ export function withFoldedPreVotes(
       }
       round.requests.set(to, eventStep);
     } else if (!addToRound(roundByCandidate, eventStep)) continue;
-    stepByEvent.delete(ordered);
+    stepByEvent.delete(orderedEvent);
   }
-  for (const round of rounds) stepByEvent.set(round.lastStep.ordered, summarizeRound(round));
-  return orderedEvents.flatMap((ordered) => stepByEvent.get(ordered) ?? []);
+  for (const round of rounds) stepByEvent.set(round.lastStep.orderedEvent, summarizeRound(round));
+  return orderedEvents.flatMap((orderedEvent) => stepByEvent.get(orderedEvent) ?? []);
 }
 
 /**
@@ -80,16 +80,16 @@ function addToRound(
   roundByCandidate: ReadonlyMap<NodeId, PreVoteRound>,
   eventStep: EventStep,
 ): boolean {
-  const { nodeId, before, after } = eventStep.ordered.event;
-  const delivery = toDelivery(eventStep.ordered);
+  const { nodeId, before, after } = eventStep.orderedEvent.event;
+  const delivery = toDelivery(eventStep.orderedEvent);
   const round = roundByCandidate.get(delivery?.to ?? nodeId);
   if (delivery === null) {
-    if (round === undefined || !endsCampaign(eventStep.ordered)) return false;
+    if (round === undefined || !endsCampaign(eventStep.orderedEvent)) return false;
   } else {
-    const { from, to, message, receipt } = delivery;
+    const { from, to, message, receiveEvent } = delivery;
     if (message.type !== "PreVoteReply") return false;
     const isReplyAwaited =
-      receipt === null
+      receiveEvent === null
         ? round?.lastStep.step.nodeId !== to
         : before.role === "preCandidate" && message.preVoteTerm === before.term + 1;
     if (round === undefined || !isReplyAwaited) return before.term === after.term;
@@ -121,11 +121,11 @@ function summarizeRound({
 }: PreVoteRound): EventStep {
   const retriesText = tries === 1 ? "" : ` It asks ${tries} times.`;
   const repliesText = replies.size === 0 ? "" : ` ${joinByPhrase([...replies])}.`;
-  const campaignEndText = endsCampaign(lastStep.ordered)
+  const campaignEndText = endsCampaign(lastStep.orderedEvent)
     ? ` ${lastStep.step.nodeId} ends its campaign.`
     : "";
   const sentence = openingSentence + retriesText + repliesText + campaignEndText;
   const messages = [...requests.values()].flatMap(({ step }) => step.message ?? []);
   const step = { ...lastStep.step, sentence, message: messages[0] ?? null, messages };
-  return { ordered: lastStep.ordered, step };
+  return { orderedEvent: lastStep.orderedEvent, step };
 }

@@ -31,7 +31,7 @@ export class RetainedEvents {
    * Only the first few messages between a new leader and each peer are retained. This records which
    * ones have been retained in `#term`; see `#tryRetain`.
    */
-  readonly #retainedByLink = new Map<string, Set<number>>();
+  readonly #retainedVariantsByCategory = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
   readonly #highestIndexByPeer = new Map<NodeId, number>();
   #term = 0;
@@ -189,16 +189,16 @@ export class RetainedEvents {
    * `prevLogIndex`.
    */
   #tryRetain(category: string, variant: number, max: number): boolean {
-    const variants = this.#retainedByLink.get(category) ?? new Set();
+    const variants = this.#retainedVariantsByCategory.get(category) ?? new Set();
     if (variants.size >= max || variants.has(variant)) return false;
-    this.#retainedByLink.set(category, variants.add(variant));
+    this.#retainedVariantsByCategory.set(category, variants.add(variant));
     return true;
   }
 
   #enterTerm(term: number): void {
     if (term === this.#term) return;
     this.#term = term;
-    this.#retainedByLink.clear();
+    this.#retainedVariantsByCategory.clear();
     this.#highestIndexByPeer.clear();
   }
 }

@@ -26,15 +26,15 @@ export interface MessageFact {
 }
 
 /**
- * A change of role, or another transition in an election. `turn` says which transition it is, and
- * `sentence` describes it to the user.
+ * A change of role, or another transition in an election. `transitionKind` says which transition it
+ * is, and `sentence` describes it to the user.
  */
 export interface TransitionFact {
   readonly kind: "turn";
-  readonly turn: "lostLeader" | "preVote" | "candidate" | "won" | "committed" | "other";
+  readonly transitionKind: "lostLeader" | "preVote" | "candidate" | "won" | "committed" | "other";
   readonly sentence: string;
   /** For a `lostLeader` transition, the id of the leader whose process has exited. */
-  readonly lost?: NodeId | undefined;
+  readonly lostLeaderId?: NodeId | undefined;
 }
 
 /** What happened in a {@link TraceEvent}. */
@@ -157,8 +157,11 @@ export function isMessageEvent(event: TraceEvent): event is TraceEvent<MessageFa
   return event.fact.kind === "send" || event.fact.kind === "receive";
 }
 
-export function isTransition({ fact }: TraceEvent, transition: TransitionFact["turn"]): boolean {
-  return fact.kind === "turn" && fact.turn === transition;
+export function isTransition(
+  { fact }: TraceEvent,
+  transition: TransitionFact["transitionKind"],
+): boolean {
+  return fact.kind === "turn" && fact.transitionKind === transition;
 }
 
 export function messageEndpoints({ nodeId, fact }: TraceEvent<MessageFact>): {

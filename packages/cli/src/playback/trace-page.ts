@@ -64,8 +64,8 @@ export function validateCheckpoint({ terms, image }: SavedCheckpoint): void {
  * Parses the message of a `send` or `receive` row, and validates it as if it had arrived over the
  * network.
  */
-export function parseAndValidateMessage(cells: Row): RaftMessage {
-  const message = messageOf(cells);
+export function parseAndValidateMessage(row: Row): RaftMessage {
+  const message = messageOf(row);
   // AppendEntries and their replies make up almost all of a busy trace. For speed, they are checked
   // by hand instead of being encoded and decoded.
   if (message.type === "AppendEntries") {

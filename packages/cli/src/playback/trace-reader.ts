@@ -294,7 +294,7 @@ export class TraceReader {
       ? `, which ${formatList(votersWithNoop)} ${votersWithNoop.length === 1 ? "has" : "have"} stored,`
       : "";
     const sentence = `${id} commits entry ${noopIndex}${storedByClause} and with it every earlier entry.`;
-    this.#addTransition({ turn: "committed", term, sentence });
+    this.#addTransition({ transitionKind: "committed", term, sentence });
   }
 
   /**
@@ -311,12 +311,15 @@ export class TraceReader {
   }
 
   /**
-   * Records a transition in an election. `turn` is its kind, such as `candidate` or `won`. `lost`
-   * names a leader whose process has exited.
+   * Records a transition in an election. `transitionKind` is its kind, such as `candidate` or
+   * `won`. `lostLeaderId` names a leader whose process has exited.
    */
-  #addTransition({ turn, term, sentence, lost }: TermTransition, after = this.#node.state): void {
+  #addTransition(
+    { transitionKind, term, sentence, lostLeaderId }: TermTransition,
+    after = this.#node.state,
+  ): void {
     this.#retainedEvents.addToElection(
-      this.#createEvent({ kind: "turn", turn, sentence, lost }, term, after),
+      this.#createEvent({ kind: "turn", transitionKind, sentence, lostLeaderId }, term, after),
     );
   }
 

@@ -73,7 +73,7 @@ function describeMessage({ from, to, message }: Delivery, { index }: Write): str
  */
 function messageFoldRule(ordered: OrderedEvent, write: Write): FoldRule | undefined {
   const delivery = toDelivery(ordered);
-  if (delivery === null || delivery.receipt === null) return undefined;
+  if (delivery === null || delivery.receiveEvent === null) return undefined;
   const { from, to, message } = delivery;
   return message.type === "AppendEntries"
     ? foldByClause(to, (names) => describeMessage({ ...delivery, to: names }, write))

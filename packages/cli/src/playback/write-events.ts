@@ -58,7 +58,9 @@ export function pickRecentWrite(records: readonly NodeRecord[], untilMs: number)
     coveredIndexRange(writeEvents, latestTerm),
   );
   const countCoveringTraces = ({ index }: Write): number =>
-    coveredRanges.filter(([first, end]) => first < index && index <= end).length;
+    coveredRanges.filter(
+      ([startExclusive, endInclusive]) => startExclusive < index && index <= endInclusive,
+    ).length;
   // The leader's trace may end before its last writes, so also consider later writes in the other
   // traces.
   const laterWrites = otherNodesWrites

@@ -33,7 +33,7 @@ export interface ChildOptions {
    * One variable of `environment`, as `NAME=value`, that is unique to this command. Its descendants
    * inherit the variable, and can be found by it.
    */
-  readonly marker?: string;
+  readonly identifyingVariable?: string;
 }
 
 /** A command that the user passed after `--`. */
@@ -44,10 +44,11 @@ export class ChildCommand {
   readonly #isDetached: boolean;
   readonly #tree: ProcessTree | null;
 
-  private constructor(child: ChildProcess, { isDetached, marker }: ChildOptions) {
+  private constructor(child: ChildProcess, { isDetached, identifyingVariable }: ChildOptions) {
     this.#child = child;
     this.#isDetached = isDetached;
-    this.#tree = child.pid === undefined ? null : new ProcessTree(child.pid, marker ?? null);
+    this.#tree =
+      child.pid === undefined ? null : new ProcessTree(child.pid, identifyingVariable ?? null);
     this.ended = once(child, "exit").then(([code, signal]) => exitCode(code, signal));
   }
 
@@ -178,8 +179,8 @@ class ProcessTree {
   readonly #startTimeByPid: Map<number, string> = new Map();
 
   /**
-   * `marker` is an environment variable, as `NAME=value`, that only these processes have. On Linux,
-   * it is used to find descendants whose parent has exited.
+   * `identifyingVariable` is an environment variable, as `NAME=value`, that only these processes
+   * have. On Linux, it is used to find descendants whose parent has exited.
    */
   constructor(pid: number, marker: string | null) {
     this.#pid = pid;

@@ -35,7 +35,7 @@ interface FaultStats {
   readonly catchUpMaxMs: number | null;
 }
 
-function largest(values: readonly (number | null)[]): number | null {
+function maxOrNull(values: readonly (number | null)[]): number | null {
   const known = values.filter((value) => value !== null);
   return known.length === 0 ? null : Math.max(...known);
 }
@@ -49,8 +49,10 @@ function statsByKind(faults: readonly FaultRecord[]): FaultStats[] {
       injectedCount: happened.length,
       missed: records.length - happened.length,
       variants: [...new Set(happened.map(({ event }) => event.shape))].toSorted(),
-      writesResumedMaxMs: largest(happened.map(({ writesResumedAfterMs }) => writesResumedAfterMs)),
-      catchUpMaxMs: largest(happened.map(({ caughtUpAfterMs }) => caughtUpAfterMs)),
+      writesResumedMaxMs: maxOrNull(
+        happened.map(({ writesResumedAfterMs }) => writesResumedAfterMs),
+      ),
+      catchUpMaxMs: maxOrNull(happened.map(({ caughtUpAfterMs }) => caughtUpAfterMs)),
     };
   });
 }

@@ -166,7 +166,7 @@ export class Workload {
         await options.room?.();
         await rateLimiter.waitForTurn();
         if (this.#stopping.signal.aborted) break;
-        const outcomes = await runRandomStep({ runner, random: random, keys: this.keys, client });
+        const outcomes = await runRandomStep({ runner, random, keys: this.keys, client });
         for (const outcome of outcomes) {
           this.#counts.operations += 1;
           this.#counts[outcome] += 1;

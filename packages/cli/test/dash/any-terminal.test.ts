@@ -105,7 +105,7 @@ function screensWith(text: string): ScreenModel[] {
     ...views.map((ui) => ({ ...model, ui: { ...typed, ...ui } })),
     {
       ...model,
-      moment: buildLiveFrame(
+      liveFrame: buildLiveFrame(
         { events: [], entryAt: () => entry, missingMessagesNotice: text },
         observedFacts(model.view, null),
       ),

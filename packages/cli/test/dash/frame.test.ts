@@ -54,10 +54,10 @@ function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenMo
     ui: { ...INITIAL_UI, ...ui },
     selected: view.rows[1] ?? null,
     lookups: NO_LOOKUPS,
-    position: "1/1",
+    rewindPosition: "1/1",
     permissions: LOCAL,
     clusterName: "demo",
-    hint: (text) => text,
+    rewriteCommands: (text) => text,
     hasKeyboard: true,
   };
 }

@@ -30,7 +30,7 @@ describe("the dashboard's live cluster diagram", () => {
     assert.deepEqual(
       links
         .filter((link) => link.isReplicating === true)
-        .map((link) => [link.from, link.to, link.perSecond]),
+        .map((link) => [link.from, link.to, link.messagesPerSecond]),
       [
         ["n2", "n1", 20],
         ["n2", "n3", null],

@@ -63,7 +63,7 @@ class LiveViewFixture {
       traces.poll(dash.cluster.state);
       await setImmediate();
     }
-    const { scene, sentence, problem } = dash.press().moment ?? assert.fail("no live view");
+    const { scene, sentence, problem } = dash.press().liveFrame ?? assert.fail("no live view");
     if (problem !== null) throw new Error(problem);
     const { messages, nodes } = scene;
     const labels = [...new Set(messages.map(({ label }) => label))];
@@ -237,7 +237,7 @@ test("live view: a node whose trace cannot be read is drawn from its status, wit
   watched.real.traces.delete("n1");
   watched.timeOut("n2");
   await assert.rejects(watched.pass(2500), /n1's messages are missing/u);
-  const { role, term, internals } = watched.dash.press().moment?.scene.nodes[0] ?? {};
+  const { role, term, internals } = watched.dash.press().liveFrame?.scene.nodes[0] ?? {};
   assert.deepEqual(
     [role, term, internals?.log.map((entry) => entry.term)],
     ["follower", 2, [1, 2]],
@@ -299,7 +299,7 @@ test("live view: without --slow, the dashboard requests no traces and draws no a
   dashboard.onChange(() => asked.push("a frame"));
   traces.poll(dashboard.cluster);
   dashboard.animate(100, traces.isPolling);
-  assert.deepEqual([asked, press().moment], [[], null]);
+  assert.deepEqual([asked, press().liveFrame], [[], null]);
 });
 
 test("live view: pressing o expires the selected node's election timer", () => {

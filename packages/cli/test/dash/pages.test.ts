@@ -107,6 +107,6 @@ test("dashboard: memory stays bounded under load, and commit events do not evict
     if (second > 0 && second % 550 === 0) sizes.push(serialize(past.moments).length);
   }
   assert.ok((sizes[1] ?? Infinity) < 1.02 * (sizes[0] ?? 0), sizes.join());
-  assert.equal(press().position, "1000/1000");
+  assert.equal(press().rewindPosition, "1000/1000");
   assert.equal(cluster.state.feed[0]?.text, "the one that matters");
 });

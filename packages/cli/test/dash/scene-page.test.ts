@@ -107,7 +107,7 @@ const PAGES = {
       withLog(RETRIED, 6, TIMER),
       {
         ...withLog([...START, { term: 6, name: "x=2" }], 4, {
-          tally: { of: "confirmations", count: 2, needed: 3 },
+          tally: { counted: "confirmations", count: 2, needed: 3 },
         }),
         role: "deposedLeader",
         term: 6,
@@ -134,7 +134,7 @@ const PAGES = {
     [
       withLog(JOINT, 4, {
         tally: {
-          of: "copies",
+          counted: "copies",
           index: 5,
           count: 2,
           needed: 2,

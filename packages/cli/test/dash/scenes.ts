@@ -30,7 +30,7 @@ export function sceneOf(
         state: "up",
         delayMs: null,
         lossRate: 0,
-        perSecond: role === "leader" ? 20 : 0,
+        messagesPerSecond: role === "leader" ? 20 : 0,
         roundTripMs: 0.4,
         isReplicating: role === "leader",
         ...changes[`${from}>${to}`],
@@ -60,7 +60,7 @@ const UNTIMED = { electionTimer: null } as const;
 /** The situations that the diagram must tell apart. */
 export const SCENES: Readonly<Record<string, Scene>> = {
   single: sceneOf(1),
-  three: sceneOf(3, { n2: { isFocused: true }, "n1>n3": { perSecond: 1840 } }),
+  three: sceneOf(3, { n2: { isFocused: true }, "n1>n3": { messagesPerSecond: 1840 } }),
   faults: sceneOf(5, {
     "n1>n2": { delayMs: 50 },
     "n2>n1": { delayMs: 50 },
@@ -83,7 +83,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
       n3: { ...IN_TERM_8, ...UNTIMED, role: "leader" },
       n4: IN_TERM_8,
       n5: IN_TERM_8,
-      "n1>n2": { isReplicating: true, perSecond: 20 },
+      "n1>n2": { isReplicating: true, messagesPerSecond: 20 },
     }),
     ["n1", "n2"],
     ["n3", "n4", "n5"],
@@ -142,7 +142,7 @@ function anySceneOf(ids: readonly string[]): fc.Arbitrary<Scene> {
     state: fc.constantFrom("up", "cut", "down"),
     delayMs: fc.option(fc.nat(60_000)),
     lossRate: fc.oneof(fc.constant(0), anyShare),
-    perSecond: anyNumber,
+    messagesPerSecond: anyNumber,
     isReplicating: fc.boolean(),
   });
   const message = fc.record({

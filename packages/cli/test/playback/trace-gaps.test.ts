@@ -26,7 +26,7 @@ function trace(
     nodeId,
     atMs: eventMs + aheadMs,
     term: 1,
-    fact: { kind: "turn", turn: "lostLeader", sentence: "" },
+    fact: { kind: "turn", transitionKind: "lostLeader", sentence: "" },
     before: FOLLOWER,
     after: FOLLOWER,
     configuration: configurationOf({ voters: NODES }),

@@ -35,7 +35,7 @@ for (const isDetached of [true, false]) {
       const command = await ChildCommand.start(["sh", "-c", script], {
         ...options,
         environment: { ...process.env, PID_FILE: file },
-        marker: `PID_FILE=${file}`,
+        identifyingVariable: `PID_FILE=${file}`,
       });
       await until("the child to start", () => readFileSync(file, "utf8") !== "", 10);
       await command.terminate(graceMs);

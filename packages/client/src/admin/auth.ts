@@ -138,7 +138,7 @@ export class Auth {
    * user's certificates and password stop working, and its watches end.
    */
   async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
-    accessChangesArgument([{ kind: "deleteUser", user }]);
+    parseChanges([{ kind: "deleteUser", user }]);
     const remainingOptions = this.#remainingOptions(
       new PassedOptions(options, CANCELLATION_OPTION_NAMES),
     );
@@ -158,7 +158,7 @@ export class Auth {
     options?: OrDefault<RevokeCertificateOptions>,
   ): Promise<AuthChangeResult> {
     const changes = [{ kind: "revokeCertificate", user, serial }] as const;
-    accessChangesArgument(changes);
+    parseChanges(changes);
     const passedOptions = new PassedOptions(options, [...CANCELLATION_OPTION_NAMES, "ownCa"]);
     const remainingOptions = this.#remainingOptions(passedOptions);
     if (!passedOptions.flag("ownCa", false)) {
@@ -246,7 +246,7 @@ export class Auth {
   }
 
   async #change(changes: unknown, passedOptions: PassedOptions): Promise<AuthChangeResult> {
-    const validatedChanges = accessChangesArgument(changes);
+    const validatedChanges = parseChanges(changes);
     const request = callRequest("ChangeAccess", {
       verb: "change of users or roles",
       fields: () => ({ changes: validatedChanges }),
@@ -294,7 +294,7 @@ function invalidError(message: string): RequestError {
  * Validates a list of `AuthChange`s, and converts it for the protocol.
  * @throws RequestError `invalid`.
  */
-function accessChangesArgument(changes: unknown): AccessChange[] {
+function parseChanges(changes: unknown): AccessChange[] {
   if (!Array.isArray(changes) || changes.length === 0) {
     throw invalidArgument("changes", changes, "an array of at least one change");
   }

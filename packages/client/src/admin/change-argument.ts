@@ -37,12 +37,12 @@ export function changeArgument(change: unknown, options: unknown): MembersChange
   const fields = requireObject("change", change);
   rejectMisplaced("change", fields, {
     names: CHANGE_OPTIONS,
-    other: options,
+    intendedArgument: options,
     advice: PASS_AS_OPTION,
   });
   rejectMisplaced("options", options, {
     names: ["asLearner"],
-    other: fields,
+    intendedArgument: fields,
     advice: "set it in the change",
   });
   if (fields["kind"] === "add") {

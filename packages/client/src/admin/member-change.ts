@@ -15,7 +15,7 @@ interface Nodes {
 /**
  * Waits for the final configuration of a joint-consensus change (C_new) to commit. The leader
  * replies as soon as the joint configuration (C_old,new) commits, but a departing member may be
- * stopped only after C_new (Raft §6). `started` is the log index at which the change began.
+ * stopped only after C_new (Raft §6). `startIndex` is the log index at which the change began.
  * Resolves with true once `departing` has left. Resolves with false if:
  * - it stays a member until the node that replaces it has caught up,
  * - the wait times out or is canceled, or
@@ -24,7 +24,7 @@ interface Nodes {
 export async function waitForNewConfiguration(
   calls: ClientCalls,
   nodes: Nodes,
-  { started, departing }: { readonly started: LogIndex; readonly departing: NodeId },
+  { started: startIndex, departing }: { readonly started: LogIndex; readonly departing: NodeId },
   limits: RequestLimits,
 ): Promise<boolean> {
   const poll = async (scope: CallScope, endpoint: string): Promise<boolean> => {
@@ -32,7 +32,7 @@ export async function waitForNewConfiguration(
       const status = await nodes.status(endpoint, { signal: scope.signal }).catch(() => null);
       // Ignore a node of another cluster, which may have taken the address of a former member.
       if (status === null || calls.context.nodes.link(endpoint).mismatch !== null) continue;
-      if (status.configurationIndex < started) continue;
+      if (status.configurationIndex < startIndex) continue;
       if (status.retired && status.nodeId === departing) return true;
       if (isChangeComplete(status)) return !status.members.some(({ id }) => id === departing);
     }

@@ -6,7 +6,7 @@
  * such as `id`, `name`, `version` or `retries` is rejected only by calls where it is probably meant
  * as an option.
  */
-import { ANY_VALUE, type OptionRule, aliasRule, unsupported } from "./option-rules.ts";
+import { ANY_VALUE, type OptionRule, aliasRule, unsupportedRule } from "./option-rules.ts";
 
 const TTL_ALIASES =
   "ttl ttlSeconds ttlSecs ttlSec ttlMillis timeToLive ex px exAt pxAt expire expires expiry " +
@@ -57,17 +57,17 @@ export const ALIAS_RULES: ReadonlyMap<string, OptionRule> = aliasRules(
 
 export const CLIENT_RULES: readonly OptionRule[] = [
   aliasRule("timeoutMs", "dialTimeout"),
-  unsupported("keyPrefix", "call client.namespace(prefix)"),
+  unsupportedRule("keyPrefix", "call client.namespace(prefix)"),
   // Reject `namespace` only if it ends with "/" or ":", as a key prefix does. Any other value is
   // probably unrelated to us, such as the Kubernetes namespace in the caller's configuration
   // object.
-  unsupported("namespace", "call client.namespace(prefix)", {
+  unsupportedRule("namespace", "call client.namespace(prefix)", {
     when: (value) => typeof value === "string" && /.[/:]$/u.test(value),
   }),
   aliasRule("tls", "ssl"),
   aliasRule("credentials", "creds credentialsFile credentialsPath"),
-  unsupported("auth", "pass user and password", { when: hasField("username") }),
-  unsupported("defaultCallOptions", "set timeoutMs, or pass options to each call"),
+  unsupportedRule("auth", "pass user and password", { when: hasField("username") }),
+  unsupportedRule("defaultCallOptions", "set timeoutMs, or pass options to each call"),
 ];
 
 /**
@@ -78,13 +78,13 @@ export const CLIENT_RULES: readonly OptionRule[] = [
 function multiKeyRules(method: string): OptionRule[] {
   const advice = `for several keys, call ${method}({ prefix }) or ${method}({ from, to })`;
   return [
-    unsupported("prefix", advice, { when: isTrue }),
-    unsupported("withPrefix recurse recursive fromKey rangeEnd endKey", advice),
+    unsupportedRule("prefix", advice, { when: isTrue }),
+    unsupportedRule("withPrefix recurse recursive fromKey rangeEnd endKey", advice),
   ];
 }
 
 const STALE_READ_RULES: readonly OptionRule[] = [
-  unsupported(STALE_READ_ALIASES, 'pass { consistency: "stale" }', {
+  unsupportedRule(STALE_READ_ALIASES, 'pass { consistency: "stale" }', {
     unless: ["consistency", "maxStalenessMs"],
   }),
   aliasRule("maxStalenessMs", "maxStale maxStaleMs maxAgeMs"),
@@ -93,27 +93,36 @@ const STALE_READ_RULES: readonly OptionRule[] = [
 export const GET_RULES: readonly OptionRule[] = [
   ...multiKeyRules("list"),
   ...STALE_READ_RULES,
-  unsupported(`revision ${REVISION_ALIASES}`, "for an earlier value, call list(key, { revision })"),
-  unsupported("keys", "call list({ prefix }, { keysOnly: true })", { when: isTrue }),
-  unsupported("wait waitIndex watch", "to wait for a change, call watch(key, { startRevision })"),
-  unsupported("json parse", "call found.json() on the result", { when: isTrue }),
+  unsupportedRule(
+    `revision ${REVISION_ALIASES}`,
+    "for an earlier value, call list(key, { revision })",
+  ),
+  unsupportedRule("keys", "call list({ prefix }, { keysOnly: true })", { when: isTrue }),
+  unsupportedRule(
+    "wait waitIndex watch",
+    "to wait for a change, call watch(key, { startRevision })",
+  ),
+  unsupportedRule("json parse", "call found.json() on the result", { when: isTrue }),
 ];
 
 /** For every call that takes a selection of keys. */
 const SELECTION_RULES: readonly OptionRule[] = [
-  unsupported("withPrefix recurse recursive", "select the keys with { prefix } in place of a key"),
-  unsupported("fromKey rangeEnd endKey", "select the keys with { from, to } in place of a key"),
-  unsupported("match pattern glob", "keys are selected by { prefix } or { from, to } only"),
+  unsupportedRule(
+    "withPrefix recurse recursive",
+    "select the keys with { prefix } in place of a key",
+  ),
+  unsupportedRule("fromKey rangeEnd endKey", "select the keys with { from, to } in place of a key"),
+  unsupportedRule("match pattern glob", "keys are selected by { prefix } or { from, to } only"),
 ];
 
 /** For every call that reads a selection of keys, including a read inside a transaction. */
 export const RANGE_READ_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
-  unsupported("reverse desc descending", 'call list with { order: "descend" }', {
+  unsupportedRule("reverse desc descending", 'call list with { order: "descend" }', {
     unless: ["order"],
   }),
-  unsupported("offset skip cursor after startAfter", "select the next keys with { from, to }"),
-  unsupported("separator delimiter", "a prefix selects the keys at every depth"),
+  unsupportedRule("offset skip cursor after startAfter", "select the next keys with { from, to }"),
+  unsupportedRule("separator delimiter", "a prefix selects the keys at every depth"),
 ];
 
 export const LIST_RULES: readonly OptionRule[] = [...RANGE_READ_RULES, ...STALE_READ_RULES];
@@ -122,29 +131,31 @@ const KEY_ORDER_ADVICE = "range streams records in ascending key order, so call 
 
 export const RANGE_RULES: readonly OptionRule[] = [
   ...LIST_RULES,
-  unsupported("order sortOrder", KEY_ORDER_ADVICE, {
+  unsupportedRule("order sortOrder", KEY_ORDER_ADVICE, {
     when: (order) => /^desc/iu.test(String(order)),
   }),
-  unsupported("sort sortBy sortTarget", KEY_ORDER_ADVICE, { when: (target) => target !== "key" }),
-  unsupported("countOnly", "call list(keys, { countOnly: true })"),
+  unsupportedRule("sort sortBy sortTarget", KEY_ORDER_ADVICE, {
+    when: (target) => target !== "key",
+  }),
+  unsupportedRule("countOnly", "call list(keys, { countOnly: true })"),
 ];
 
 export const WATCH_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
-  unsupported("filter filters only events", "pass noPut or noDelete, or filter in your loop"),
-  unsupported("once", "leave the for await loop after the first change"),
-  unsupported("onChange onPut onDelete callback handler", "read the watch with for await"),
+  unsupportedRule("filter filters only events", "pass noPut or noDelete, or filter in your loop"),
+  unsupportedRule("once", "leave the for await loop after the first change"),
+  unsupportedRule("onChange onPut onDelete callback handler", "read the watch with for await"),
 ];
 
 export const MIRROR_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
   aliasRule("json", "validator validate schema decode decoder parse"),
-  unsupported("onChange onPut onDelete callback handler", "read the changes with for await"),
-  unsupported(
+  unsupportedRule("onChange onPut onDelete callback handler", "read the changes with for await"),
+  unsupportedRule(
     `revision startRevision ${REVISION_ALIASES}`,
     "a mirror follows the current state; for an earlier one, call list or watch",
   ),
-  unsupported(
+  unsupportedRule(
     "limit keysOnly countOnly filter filters tag tags noPut noDelete",
     "a mirror holds every selected key with its value, so filter what you read from it",
   ),
@@ -152,11 +163,14 @@ export const MIRROR_RULES: readonly OptionRule[] = [
 
 export const REGISTER_RULES: readonly OptionRule[] = [
   aliasRule("id", "instance instanceId serviceId"),
-  unsupported("lease", "a registration has a lease of its own, whose TTL is ttlMs"),
-  unsupported("keepAlive autoRenew", "call put(key, value, { ttlMs })", { when: isFalse }),
-  unsupported("tags meta metadata", "store it in the value, with json({ … })"),
-  unsupported("json", "pass json(value) as the value", { when: isTrue }),
-  unsupported("check checks healthCheck", "an instance is listed for as long as its process lives"),
+  unsupportedRule("lease", "a registration has a lease of its own, whose TTL is ttlMs"),
+  unsupportedRule("keepAlive autoRenew", "call put(key, value, { ttlMs })", { when: isFalse }),
+  unsupportedRule("tags meta metadata", "store it in the value, with json({ … })"),
+  unsupportedRule("json", "pass json(value) as the value", { when: isTrue }),
+  unsupportedRule(
+    "check checks healthCheck",
+    "an instance is listed for as long as its process lives",
+  ),
 ];
 
 const IF_REVISION_ALIASES =
@@ -168,20 +182,20 @@ const USE_TXN_ADVICE = "use txn with a condition from compare()";
 
 /** For a write that has no `ifRevision`. */
 export const UNCONDITIONAL_WRITE_RULES: readonly OptionRule[] = [
-  unsupported(`ifRevision ${IF_REVISION_ALIASES}`, USE_TXN_ADVICE, ANY_VALUE),
-  unsupported(`${IF_ABSENT_ALIASES} ${TXN_ONLY_CONDITION_NAMES}`, USE_TXN_ADVICE),
+  unsupportedRule(`ifRevision ${IF_REVISION_ALIASES}`, USE_TXN_ADVICE, ANY_VALUE),
+  unsupportedRule(`${IF_ABSENT_ALIASES} ${TXN_ONLY_CONDITION_NAMES}`, USE_TXN_ADVICE),
 ];
 
 const CONDITIONAL_WRITE_RULES: readonly OptionRule[] = [
   aliasRule("ifRevision", IF_REVISION_ALIASES, ANY_VALUE),
-  unsupported(TXN_ONLY_CONDITION_NAMES, USE_TXN_ADVICE, { when: (value) => value !== false }),
+  unsupportedRule(TXN_ONLY_CONDITION_NAMES, USE_TXN_ADVICE, { when: (value) => value !== false }),
 ];
 
 /** Rules that apply to every put, conditional or not. */
 export const COMMON_PUT_RULES: readonly OptionRule[] = [
-  unsupported("acquire", "call lock(name)"),
-  unsupported("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),
-  unsupported("flags", "a key has no flags, so store them in its value", {
+  unsupportedRule("acquire", "call lock(name)"),
+  unsupportedRule("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),
+  unsupportedRule("flags", "a key has no flags, so store them in its value", {
     when: (flags) => typeof flags === "number" && flags !== 0,
   }),
 ];
@@ -190,15 +204,15 @@ export const PUT_RULES: readonly OptionRule[] = [
   ...COMMON_PUT_RULES,
   ...CONDITIONAL_WRITE_RULES,
   aliasRule("prevKv", "get", { when: isTrue }),
-  unsupported(IF_ABSENT_ALIASES, "call putIfAbsent(key, value)", { unless: ["ifRevision"] }),
-  unsupported("overwrite prevExist", "call putIfAbsent(key, value)", {
+  unsupportedRule(IF_ABSENT_ALIASES, "call putIfAbsent(key, value)", { unless: ["ifRevision"] }),
+  unsupportedRule("overwrite prevExist", "call putIfAbsent(key, value)", {
     when: isFalse,
     unless: ["ifRevision"],
   }),
 ];
 
 export const TXN_PUT_RULES: readonly OptionRule[] = [
-  unsupported(`ttlMs ${TTL_ALIASES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
+  unsupportedRule(`ttlMs ${TTL_ALIASES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
     unless: ["lease"],
   }),
   ...COMMON_PUT_RULES,
@@ -213,7 +227,7 @@ export const DELETE_RULES: readonly OptionRule[] = [
 export const DELETE_RANGE_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
   ...UNCONDITIONAL_WRITE_RULES,
-  unsupported(
+  unsupportedRule(
     "limit minModRevision maxModRevision minCreateRevision maxCreateRevision",
     "deleteRange deletes every selected key, so list the keys first and delete those",
   ),
@@ -228,16 +242,16 @@ export const GRANT_LEASE_RULES: readonly OptionRule[] = [aliasRule("leaseId", "l
 export const LOCK_OPTION_RULES: readonly OptionRule[] = [
   aliasRule("ttlMs", "sessionTtl duration"),
   aliasRule("timeoutMs", "waitMs waitTime lockWaitTime maxWait maxWaitMs acquireTimeout"),
-  unsupported("wait blocking", "call tryLock(name)", { when: isFalse }),
-  unsupported("tryOnce lockTryOnce noWait ifAvailable", "call tryLock(name)"),
-  unsupported("shared", "a lock is exclusive; for several holders, use a semaphore"),
+  unsupportedRule("wait blocking", "call tryLock(name)", { when: isFalse }),
+  unsupportedRule("tryOnce lockTryOnce noWait ifAvailable", "call tryLock(name)"),
+  unsupportedRule("shared", "a lock is exclusive; for several holders, use a semaphore"),
 ];
 
 /** For the properties of `{ from, to }`. */
 export const RANGE_BOUND_RULES: readonly OptionRule[] = [
   aliasRule("from", "start startKey begin fromKey key gte"),
   aliasRule("to", `${RANGE_END_ALIASES} toKey stop lt`),
-  unsupported("gt lte inclusive exclusive after", '"from" is inclusive and "to" is exclusive'),
+  unsupportedRule("gt lte inclusive exclusive after", '"from" is inclusive and "to" is exclusive'),
 ];
 
 /**
@@ -254,9 +268,9 @@ export const TXN_FIELD_RULES: readonly OptionRule[] = [
 /** For the properties of a membership change. */
 export const MEMBER_CHANGE_RULES: readonly OptionRule[] = [
   aliasRule("asLearner", "learner isLearner nonVoter"),
-  unsupported("voter", "pass asLearner: true", { when: isFalse, unless: ["asLearner"] }),
+  unsupportedRule("voter", "pass asLearner: true", { when: isFalse, unless: ["asLearner"] }),
 ];
 
 export const MEMBER_CHANGE_OPTION_RULES: readonly OptionRule[] = [
-  unsupported("learner isLearner", 'set asLearner in the change, beside kind: "add"'),
+  unsupportedRule("learner isLearner", 'set asLearner in the change, beside kind: "add"'),
 ];

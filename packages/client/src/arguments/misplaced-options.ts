@@ -1,11 +1,12 @@
 import { invalidArgument } from "./invalid-argument.ts";
-import { type Fields, unsupported } from "./option-rules.ts";
+import { type Fields, unsupportedRule } from "./option-rules.ts";
 
 /**
  * Rejects properties that were passed in the wrong argument, such as an option inside `keys`.
  * `argument` is the name of the argument to check, and `fields` is its value. `names` lists the
- * properties that belong in the argument `other` instead. A property is accepted if `other` has it
- * with the same value, because a program may pass one object as both arguments.
+ * properties that belong in the argument `intendedArgument` instead. A property is accepted if
+ * `intendedArgument` has it with the same value, because a program may pass one object as both
+ * arguments.
  * @throws RequestError `invalid`, whose message ends with `advice`.
  */
 export function rejectMisplaced(
@@ -13,16 +14,16 @@ export function rejectMisplaced(
   fields: unknown,
   {
     names,
-    other: intendedArgument,
+    intendedArgument,
     advice,
-  }: { names: readonly string[]; other: unknown; advice: string },
+  }: { names: readonly string[]; intendedArgument: unknown; advice: string },
 ): void {
   if (typeof fields !== "object" || fields === null) return;
   for (const name of Object.keys(fields)) {
     const value = (fields as Fields)[name] ?? false;
     if (!names.includes(name) || value === false) continue;
     if (value === (Object(intendedArgument) as Fields)[name]) continue;
-    throw unsupported(name, advice).error(argument, name);
+    throw unsupportedRule(name, advice).error(argument, name);
   }
 }
 

@@ -58,7 +58,7 @@ export function aliasRule(
 }
 
 /** A rule that rejects `names` (separated by spaces). `advice` says what to do instead. */
-export function unsupported(
+export function unsupportedRule(
   names: string,
   advice: string,
   conditions: RuleConditions = {},

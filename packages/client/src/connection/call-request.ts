@@ -23,7 +23,7 @@ export interface CallRequest<Result> {
    */
   readonly effect: "read" | "write" | "once";
   /** Which kind of node can serve the request. */
-  readonly need: NodeRequirement;
+  readonly nodeRequirement: NodeRequirement;
   /** Sends the request only to this endpoint, without failover. */
   readonly pinnedTo: string | null;
   /**
@@ -53,7 +53,7 @@ export interface RequestSpec<T extends ClientRequest["type"], Result> {
   read(reply: ReplyTo<T>): Result | null;
 }
 
-/** Creates a `CallRequest`. Its `need` and `effect` are looked up from the request type. */
+/** Creates a `CallRequest`. Its `nodeRequirement` and `effect` are looked up from the request type. */
 export function callRequest<T extends ClientRequest["type"], Result>(
   type: T,
   spec: RequestSpec<T, Result>,
@@ -65,7 +65,7 @@ export function callRequest<T extends ClientRequest["type"], Result>(
     read: (reply) =>
       Object.hasOwn(replies, reply.type) ? spec.read(reply as unknown as ReplyTo<T>) : null,
     effect,
-    need: answeredBy === "leader" ? "leader" : "any",
+    nodeRequirement: answeredBy === "leader" ? "leader" : "any",
     pinnedTo: null,
   };
 }

@@ -224,7 +224,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
     const { search } = this.#context;
     this.#cancelSearch = search.wait({
-      need: this.#request.need,
+      need: this.#request.nodeRequirement,
       endpointToAvoid: this.#lastFailedEndpoint,
       onFound: (foundEndpoint) => {
         this.#attemptLog.merge(search.completedAttempts());
@@ -239,8 +239,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #chooseEndpoint(): string | null {
-    const { need } = this.#request;
-    return need === "any"
+    const { nodeRequirement } = this.#request;
+    return nodeRequirement === "any"
       ? this.#context.nodes.nextConnectedEndpoint(this.#lastFailedEndpoint)
       : this.#context.nodes.leader;
   }
@@ -336,10 +336,11 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    * Follows the leader hint at once, but never back to a node that was just tried, to avoid loops.
    */
   #redirectTarget({ leaderId, leaderAddress }: ErrorReply): string | null {
-    if (leaderAddress === null || this.#request.need === "any") return null;
+    if (leaderAddress === null || this.#request.nodeRequirement === "any") return null;
     const endpoint = this.#context.nodes.followLeaderHint(leaderId, leaderAddress);
     if (endpoint === null) return null;
-    if (this.#request.need === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) return null;
+    if (this.#request.nodeRequirement === "leader" && !this.#context.nodes.mayWriteTo(endpoint))
+      return null;
     if (this.#triedEndpoints?.includes(endpoint) !== true) return endpoint;
     this.#context.nodes.forgetLeader(endpoint);
     return null;
@@ -350,7 +351,11 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    * untried member, starting with a different member on each retry.
    */
   #nextReadEndpoint({ code }: ErrorReply): string | null {
-    if (code !== "notUpgraded" || this.#effect !== "read" || this.#request.need === "leader") {
+    if (
+      code !== "notUpgraded" ||
+      this.#effect !== "read" ||
+      this.#request.nodeRequirement === "leader"
+    ) {
       return null;
     }
     const { nodes } = this.#context;

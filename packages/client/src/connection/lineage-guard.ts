@@ -267,7 +267,7 @@ export class LineageGuard {
    */
   #looksRebuilt(): boolean {
     const isReplaced = ({ nodeHello }: NodeLink): boolean =>
-      nodeHello !== null && this.#lineage.knewOtherDirectory(nodeHello);
+      nodeHello !== null && this.#lineage.hasDataDirectoryChanged(nodeHello);
     return !this.#hasAcceptedNode() && this.#view.voterLinks().some(isReplaced);
   }
 

@@ -17,13 +17,13 @@ export class LinkTiming {
    */
   roundTripMs = 0;
   readonly #stack: NetworkStack;
-  readonly #baseMs: number;
+  readonly #minConnectTimeoutMs: number;
   #dialedAtMs = 0;
   #timedRequest: { readonly requestId: RequestId; readonly sentAtMs: number } | null = null;
 
   constructor(stack: NetworkStack, connectTimeoutMs: number) {
     this.#stack = stack;
-    this.#baseMs = connectTimeoutMs;
+    this.#minConnectTimeoutMs = connectTimeoutMs;
     this.connectTimeoutMs = connectTimeoutMs;
   }
 
@@ -34,7 +34,10 @@ export class LinkTiming {
 
   onConnected(): void {
     this.roundTripMs = this.#stack.nowMs() - this.#dialedAtMs;
-    this.connectTimeoutMs = Math.min(Math.max(this.#baseMs, 2 * this.roundTripMs), CONNECT_MAX_MS);
+    this.connectTimeoutMs = Math.min(
+      Math.max(this.#minConnectTimeoutMs, 2 * this.roundTripMs),
+      CONNECT_MAX_MS,
+    );
   }
 
   /**

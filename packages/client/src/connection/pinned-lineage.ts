@@ -129,7 +129,7 @@ export class PinnedLineage {
   }
 
   /** Whether the client has accepted a node of this name with another data directory. */
-  knewOtherDirectory({ from, incarnation }: Hello): boolean {
+  hasDataDirectoryChanged({ from, incarnation }: Hello): boolean {
     const known = this.#directories.get(from);
     return known !== undefined && known.incarnation !== incarnation;
   }

@@ -170,7 +170,7 @@ async function contend<Result>(
         ...enqueueTimeout(deps, options),
       });
       return await runWithLimits(
-        { deps: deps, options, contenders, admission },
+        { deps, options, contenders, admission },
         remainingLimits(),
         lease,
         body,

@@ -146,7 +146,7 @@ export class KeyQueue {
    * @param mayJoinChain whether the attempt may start from the previous attempt's uncommitted value.
    */
   wait(ticket: number, mayJoinChain: boolean, start: (turn: Turn) => void): void {
-    this.#waiters.splice(this.#indexOf(ticket), 0, { ticket, mayJoinChain: mayJoinChain, start });
+    this.#waiters.splice(this.#indexOf(ticket), 0, { ticket, mayJoinChain, start });
     this.#advanceSoon();
   }
 

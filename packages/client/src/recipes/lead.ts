@@ -1,7 +1,7 @@
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { listenerOption, PassedOptions } from "../arguments/options-argument.ts";
-import { unsupported } from "../arguments/option-rules.ts";
+import { unsupportedRule } from "../arguments/option-rules.ts";
 import type { ClientResource } from "../connection/client-calls.ts";
 import { HeldLeadership, type Leadership } from "../locks/election.ts";
 import {
@@ -50,7 +50,7 @@ export type LeaderWork = (leading: Leading) => unknown;
 
 const LEAD_OPTION_NAMES = ["ttlMs", "signal", "onError"];
 const UNSUPPORTED_OPTION_RULES = [
-  unsupported("timeoutMs timeout", "the call lasts until its signal aborts"),
+  unsupportedRule("timeoutMs timeout", "the call lasts until its signal aborts"),
 ];
 
 /** The pause before the next campaign. It doubles after each attempt that ends quickly. */

@@ -14,7 +14,12 @@ import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { setInspectView } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
-import { Confirmations, elapsedMs, type ClockReading, readClock } from "../store/confirmations.ts";
+import {
+  RecentLinearizableReads,
+  elapsedMs,
+  type ClockReading,
+  readClock,
+} from "../store/confirmations.ts";
 import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, toValidateFunction } from "./decoder.ts";
@@ -337,7 +342,7 @@ class MirrorAge {
    * The client's recent linearizable reads. Each shows which revision the cluster had at a known
    * time. Null before the first load.
    */
-  #revisionConfirmations: Confirmations | null = null;
+  #recentReads: RecentLinearizableReads | null = null;
   #lastUpToDateAt: ClockReading;
   #timer: StackTimer | null = null;
 
@@ -354,7 +359,7 @@ class MirrorAge {
   get ms(): number {
     const previousUpToDateAt = this.#lastUpToDateAt;
     this.#lastUpToDateAt =
-      this.#revisionConfirmations?.lastUpToDateAt(this.#mirror.revision(), previousUpToDateAt) ??
+      this.#recentReads?.lastUpToDateAt(this.#mirror.revision(), previousUpToDateAt) ??
       previousUpToDateAt;
     return Math.ceil(elapsedMs(this.#lastUpToDateAt, this.#platform));
   }
@@ -363,7 +368,7 @@ class MirrorAge {
   recordLoad(lineage: PinnedLineage, readStartedAt: ClockReading): void {
     this.stop();
     this.#lastUpToDateAt = readStartedAt;
-    this.#revisionConfirmations = Confirmations.of(lineage);
+    this.#recentReads = RecentLinearizableReads.of(lineage);
   }
 
   /**
@@ -373,10 +378,10 @@ class MirrorAge {
   checkFreshness(): boolean {
     const leftMs = FRESHNESS_LIMIT_MS - this.ms;
     if (leftMs < 0) {
-      this.#revisionConfirmations?.listeners.add(this.#updateState);
+      this.#recentReads?.listeners.add(this.#updateState);
       return false;
     }
-    this.#revisionConfirmations?.listeners.delete(this.#updateState);
+    this.#recentReads?.listeners.delete(this.#updateState);
     this.#timer ??= this.#platform.stack.after(leftMs + 1, () => {
       this.#timer = null;
       this.#updateState();
@@ -388,7 +393,7 @@ class MirrorAge {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#revisionConfirmations?.listeners.delete(this.#updateState);
+    this.#recentReads?.listeners.delete(this.#updateState);
   }
 }
 

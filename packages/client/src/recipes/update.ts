@@ -40,7 +40,7 @@ export function update<Result>(
 ): Promise<Result> {
   const expiry = keepsLease ? null : expiryOptions(passed);
   const call = new RetriedCall(deps.calls, passed);
-  return call.run(key, (turn) => runOnce({ deps: deps, call, key, change, expiry }, turn));
+  return call.run(key, (turn) => runOnce({ deps, call, key, change, expiry }, turn));
 }
 
 async function runOnce<Result>(

@@ -32,17 +32,18 @@ export function elapsedMs(since: ClockReading, platform: ClientPlatform): number
  * every write acknowledged before T. A watch event or progress notification gives no such proof: it
  * may come from a lagging node, or have waited in a socket.
  */
-export class Confirmations {
-  static readonly #BY_LINEAGE = new WeakMap<PinnedLineage, Confirmations>();
+export class RecentLinearizableReads {
+  static readonly #BY_LINEAGE = new WeakMap<PinnedLineage, RecentLinearizableReads>();
 
   /**
    * Returns the remembered reads for a lineage. A lineage is one unbroken history of the cluster,
    * and each restore or recovery starts a new one. Revisions from different lineages cannot be
    * compared.
    */
-  static of(lineage: PinnedLineage): Confirmations {
-    const confirmations = Confirmations.#BY_LINEAGE.get(lineage) ?? new Confirmations();
-    Confirmations.#BY_LINEAGE.set(lineage, confirmations);
+  static of(lineage: PinnedLineage): RecentLinearizableReads {
+    const confirmations =
+      RecentLinearizableReads.#BY_LINEAGE.get(lineage) ?? new RecentLinearizableReads();
+    RecentLinearizableReads.#BY_LINEAGE.set(lineage, confirmations);
     return confirmations;
   }
 
@@ -55,9 +56,12 @@ export class Confirmations {
     for (const listener of this.listeners) listener();
   }
 
-  /** The latest time at which a mirror at `revision` was up to date, or `known` if that is later. */
-  lastUpToDateAt(revision: number, known: ClockReading): ClockReading {
-    let latest = known;
+  /**
+   * The latest time at which a mirror at `revision` was up to date, or `previousUpToDateAt` if that
+   * is later.
+   */
+  lastUpToDateAt(revision: number, previousUpToDateAt: ClockReading): ClockReading {
+    let latest = previousUpToDateAt;
     for (const read of this.#reads) {
       if (read.revision <= revision && read.sentAt.atMs > latest.atMs) latest = read.sentAt;
     }

@@ -105,7 +105,9 @@ export function revisionAt(
     read: ({ revision }) => ({ revision }),
   });
   const limits = calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
-  return calls.call(0, limits, { ...request, need: "led" }).then(({ revision }) => revision);
+  return calls
+    .call(0, limits, { ...request, nodeRequirement: "led" })
+    .then(({ revision }) => revision);
 }
 
 class HistoryReader extends CancellableIterator<HistoryChange> implements HistoryStream {
@@ -162,7 +164,11 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
       },
     });
     const sizeBytes = selection.key.byteLength + selection.rangeEnd.byteLength;
-    return this.#calls.call(sizeBytes, { ...this.#limits, signal }, { ...request, need: "led" });
+    return this.#calls.call(
+      sizeBytes,
+      { ...this.#limits, signal },
+      { ...request, nodeRequirement: "led" },
+    );
   }
 }
 

@@ -123,7 +123,7 @@ export class LeaseCalls {
         },
         read: (reply) => {
           this.#calls.noteRevision(reply.revision);
-          return { ttlMs: reply.ttlMs, sentAtMs: sentAtMs, uptimeOffsetMs: uptimeOffsetMs };
+          return { ttlMs: reply.ttlMs, sentAtMs, uptimeOffsetMs };
         },
       }),
     );

@@ -96,7 +96,7 @@ function queryRequest(
       return { answer: reply.answer?.slice() ?? null };
     },
     effect: "read",
-    need: consistency === "stale" ? "any" : "led",
+    nodeRequirement: consistency === "stale" ? "any" : "led",
     pinnedTo,
     allowedReplyDelayMs: longPollMs,
   };

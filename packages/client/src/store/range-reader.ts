@@ -121,7 +121,7 @@ export function readPage(
     },
   });
   /** The kind of node that can serve the read. `led` means a node that knows the leader. */
-  const need = consistency === "stale" ? "any" : "led";
+  const nodeRequirement = consistency === "stale" ? "any" : "led";
   const sizeBytes = selection.key.byteLength + selection.rangeEnd.byteLength;
-  return calls.call(sizeBytes, limits, { ...request, need, pinnedTo });
+  return calls.call(sizeBytes, limits, { ...request, nodeRequirement, pinnedTo });
 }

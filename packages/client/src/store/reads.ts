@@ -56,7 +56,7 @@ export class Reads {
       }),
       read: this.#handleGetReply,
       effect: "read",
-      need: consistency === "stale" ? "any" : "led",
+      nodeRequirement: consistency === "stale" ? "any" : "led",
       pinnedTo,
     });
   }

@@ -144,7 +144,7 @@ export class TtlLeases {
     // cluster's did not.
     if (window === undefined || uptimeOffsetMs - window.uptimeOffsetMs >= SUSPENSION_MIN_MS) {
       this.#addWindow(name, {
-        uptimeOffsetMs: uptimeOffsetMs,
+        uptimeOffsetMs,
         sharedGrant: null,
         sharedLeaseId: null,
       });

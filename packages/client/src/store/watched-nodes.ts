@@ -4,7 +4,7 @@ import type { CallContext } from "../connection/call.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
 import { AnswerError } from "../runtime/request-error.ts";
 import { toLatin1 } from "../values/keys.ts";
-import { Confirmations, readClock } from "./confirmations.ts";
+import { RecentLinearizableReads, readClock } from "./confirmations.ts";
 
 const PROBE_INTERVAL_MS = 2000;
 /**
@@ -306,7 +306,7 @@ class NodeProbes {
           const { revision } = reply;
           const receivedMs = platform.stack.nowMs();
           this.#replies = [...this.#recentReplies(), { endpoint, revision, receivedMs }];
-          Confirmations.of(nodes.lineage).add(sentAt, revision);
+          RecentLinearizableReads.of(nodes.lineage).add(sentAt, revision);
         },
         // The watches get their own failure notifications.
         onFailure: () => this.#inFlight.delete(endpoint),

@@ -78,13 +78,17 @@ function rejectMisplacedFields(keys: unknown, options: unknown): void {
   if (isSelectionObject(keys)) {
     rejectMisplaced("keys", keys, {
       names: CALL_OPTION_NAMES,
-      other: options,
+      intendedArgument: options,
       advice: PASS_AS_OPTION,
     });
   }
   if (options === undefined) return;
   const names = isPrefixOptionRedundant(keys, options) ? ["from", "to"] : SELECTION_FIELDS;
-  rejectMisplaced("options", options, { names, other: keys, advice: MISPLACED_SELECTION_ADVICE });
+  rejectMisplaced("options", options, {
+    names,
+    intendedArgument: keys,
+    advice: MISPLACED_SELECTION_ADVICE,
+  });
 }
 
 /**

@@ -15,7 +15,7 @@ import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { findLineages, maxPoint, successorsOf } from "./archive-catalog.ts";
 import { splitLogAtTime, type EntryRun } from "./archive-times.ts";
 import { type BrokenArchive, type ReplayResult, replayTo } from "./replay-to-goal.ts";
-import { findCrossing } from "./time-crossing.ts";
+import { findLogPositionAtTime } from "./time-crossing.ts";
 
 const ATTEMPTS_MAX = 3;
 
@@ -28,7 +28,7 @@ export async function restoreArchive(
     const chosen = await chooseLineage(source, lineages, goal);
     if ("kind" in chosen) return chosen;
     const { lineage, runs } = chosen;
-    const positionAtGoalTime = await findCrossing(source, lineage, runs);
+    const positionAtGoalTime = await findLogPositionAtTime(source, lineage, runs);
     const result =
       "kind" in positionAtGoalTime
         ? positionAtGoalTime

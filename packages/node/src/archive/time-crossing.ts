@@ -25,7 +25,7 @@ export interface LogPositionOfTime {
  * target time (`isLater`), or wholly at or before it. There are more than two runs only if a clock
  * went back.
  */
-export async function findCrossing(
+export async function findLogPositionAtTime(
   source: ArchiveSource,
   lineage: Lineage,
   runs: readonly EntryRun[],

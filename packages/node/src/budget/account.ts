@@ -76,7 +76,7 @@ export class Account implements PoolAccount {
   }
 
   /** The most that one request of this account can ever get. */
-  get largestBytes(): number {
+  get maxReservationBytes(): number {
     return maxRequestBytes(this.#pool.capacityBytes);
   }
 
@@ -195,7 +195,7 @@ export class Account implements PoolAccount {
     const isFirstInLine = isEssential || !this.#hasWaiterFor(use);
     if (isFirstInLine && !this.isClosed && this.#pool.fits(this, reservation)) {
       reservation.grant();
-    } else if (this.isClosed || bytes > this.largestBytes) {
+    } else if (this.isClosed || bytes > this.maxReservationBytes) {
       reservation.refuseSoon();
     } else {
       reservation.waitingSinceMs = this.#budget.clock.nowMs();

@@ -29,8 +29,8 @@ export interface MemoryBudgetOptions {
  */
 export class MemoryBudget {
   readonly totalBytes: number;
-  readonly users: Pool;
-  readonly strangers: Pool;
+  readonly authenticatedPool: Pool;
+  readonly unauthenticatedPool: Pool;
   readonly refusals: Map<MemoryUse, number> = new Map(MEMORY_USES.map((use) => [use, 0]));
   evictions = 0;
   readonly #onShortage: MemoryBudgetOptions["onShortage"];
@@ -43,8 +43,8 @@ export class MemoryBudget {
     );
     const unauthenticatedBytes = Math.floor(Math.min(clampedShareBytes, totalBytes / 4));
     this.totalBytes = totalBytes;
-    this.users = new Pool(totalBytes - unauthenticatedBytes, clock);
-    this.strangers = new Pool(unauthenticatedBytes, clock);
+    this.authenticatedPool = new Pool(totalBytes - unauthenticatedBytes, clock);
+    this.unauthenticatedPool = new Pool(unauthenticatedBytes, clock);
     this.#onShortage = onShortage;
     this.#operations = {
       clock,
@@ -55,7 +55,7 @@ export class MemoryBudget {
   }
 
   get usedBytes(): number {
-    return this.users.usage.total + this.strangers.usage.total;
+    return this.authenticatedPool.usage.total + this.unauthenticatedPool.usage.total;
   }
 
   /**
@@ -67,18 +67,21 @@ export class MemoryBudget {
   }
 
   largestUsers(): User[] {
-    const allUsers = [...this.users.users.values(), ...this.strangers.users.values()];
+    const allUsers = [
+      ...this.authenticatedPool.users.values(),
+      ...this.unauthenticatedPool.users.values(),
+    ];
     return allUsers.toSorted((a, b) => b.usage.total - a.usage.total).slice(0, LARGEST_USERS_COUNT);
   }
 
   stop(): void {
-    this.users.stop();
-    this.strangers.stop();
+    this.authenticatedPool.stop();
+    this.unauthenticatedPool.stop();
   }
 
   /** An owner of the kind `stranger` is a client that has not authenticated. */
   #poolOf({ kind }: Owner): Pool {
-    return kind === "stranger" ? this.strangers : this.users;
+    return kind === "stranger" ? this.unauthenticatedPool : this.authenticatedPool;
   }
 
   #refuse(owner: Owner, use: MemoryUse, bytes: number): MemoryRefusal {
@@ -107,7 +110,7 @@ export class MemoryBudget {
   }
 
   #describeBudget(pool: Pool): string {
-    return pool === this.strangers
+    return pool === this.unauthenticatedPool
       ? `the node's memory budget of ${formatMib(pool.capacityBytes)} for clients that have not logged in`
       : `the node's memory budget of ${formatMib(this.totalBytes)}`;
   }

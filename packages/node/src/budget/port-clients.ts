@@ -85,7 +85,7 @@ export class PortClients {
       byUser.set(name, group);
       if (group.length > largestGroup.length) largestGroup = group;
     }
-    return { unauthenticated, byUser, largestGroup: largestGroup };
+    return { unauthenticated, byUser, largestGroup };
   }
 }
 
@@ -105,7 +105,8 @@ export function hasMemoryToConnect(
 ): boolean {
   if (owner.kind !== "user") return true;
   const account = budget.open(owner, () => undefined);
-  const reserveThresholdBytes = budget.users.capacityBytes * (isForwarding ? 3 / 4 : 1 / 8);
+  const reserveThresholdBytes =
+    budget.authenticatedPool.capacityBytes * (isForwarding ? 3 / 4 : 1 / 8);
   const mayUseReserve = account.user.usage.connections < reserveThresholdBytes;
   const shortfall = account.tryCharge("connections", bytes, mayUseReserve);
   account.close();

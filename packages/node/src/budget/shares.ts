@@ -107,17 +107,21 @@ const ESSENTIAL_RESERVE_FRACTION = 1 / 16;
 const UPLOAD_FRACTION = 1 / 6;
 
 /**
- * Whether a pool with `freeBytes` can grant `demand`. After the grant, a margin must remain free.
+ * Whether a pool with `freeBytes` can grant `request`. After the grant, a margin must remain free.
  * The more memory the requesting connection and its user hold, the larger that margin is. So the
  * largest holder is the first to wait, and one user cannot take more than three quarters of the
  * pool.
  */
-export function canGrant(demand: MemoryRequest, capacityBytes: number, freeBytes: number): boolean {
-  const { use, bytes, isEssential, accountUsage, userUsage } = demand;
+export function canGrant(
+  request: MemoryRequest,
+  capacityBytes: number,
+  freeBytes: number,
+): boolean {
+  const { use, bytes, isEssential, accountUsage, userUsage } = request;
   const marginBytes = (accountUsage.total + userUsage.total + 2 * bytes) / 4;
   if (isEssential && freeBytes - bytes >= marginBytes / 16) return true;
   if (use === "connections" || use === "watches" || use === "waiters") {
-    if (!fitsLongLivedLimit(demand, capacityBytes)) return false;
+    if (!fitsLongLivedLimit(request, capacityBytes)) return false;
   } else if (
     accountUsage.requests + accountUsage.pending + accountUsage.replies + bytes <=
     CONNECTION_ALLOWANCE_BYTES
@@ -125,20 +129,20 @@ export function canGrant(demand: MemoryRequest, capacityBytes: number, freeBytes
     if (use !== "backups") return true;
   }
   const reserveBytes = ESSENTIAL_RESERVE_FRACTION * capacityBytes;
-  if (demand.otherUploadsBytes === 0) {
+  if (request.otherUploadsBytes === 0) {
     // None of the user's other uploads is in progress, but some may be waiting with their first
     // bytes buffered. Those bytes are freed only when an upload is served. Leave them out of the
     // margin, or they could keep every upload from starting.
     const waivedBytes = (accountUsage.requests + userUsage.requests) / 4;
     if (freeBytes - bytes >= marginBytes - waivedBytes + reserveBytes) return true;
   } else if (
-    demand.otherUploadsBytes !== null &&
-    demand.otherUploadsBytes + bytes > UPLOAD_FRACTION * capacityBytes
+    request.otherUploadsBytes !== null &&
+    request.otherUploadsBytes + bytes > UPLOAD_FRACTION * capacityBytes
   ) {
     return false;
   }
   return (
-    freeBytes - bytes >= (demand.userHoldsLittle ? reserveBytes / 2 : marginBytes + reserveBytes)
+    freeBytes - bytes >= (request.userHoldsLittle ? reserveBytes / 2 : marginBytes + reserveBytes)
   );
 }
 

@@ -12,13 +12,16 @@ export function connectionBytes(isEncrypted: boolean): number {
 /**
  * Computes how many sockets may be open without having sent their hello (first message). Such
  * sockets are not charged to the memory budget yet. So they are limited to the number that would
- * fit into `strangers`, the memory pool for unauthenticated clients.
+ * fit into `unauthenticatedPool`, the memory pool for unauthenticated clients.
  */
 export function unauthenticatedLimits(
-  { strangers }: MemoryBudget,
+  { unauthenticatedPool }: MemoryBudget,
   hasTls: boolean,
 ): UnauthenticatedLimits {
-  const totalMax = Math.max(64, Math.floor(strangers.capacityBytes / connectionBytes(hasTls)));
+  const totalMax = Math.max(
+    64,
+    Math.floor(unauthenticatedPool.capacityBytes / connectionBytes(hasTls)),
+  );
   // Without TLS no per-address limit is needed: a socket can send its hello at once, and at the
   // total limit the oldest socket is closed.
   return { totalMax, perAddressMax: hasTls ? Math.floor(totalMax / 2) : Infinity };

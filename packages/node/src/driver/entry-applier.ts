@@ -48,7 +48,7 @@ export class EntryApplier<Result> {
     return this.#lastApplied;
   }
 
-  /** Whether entries wait for the next call of {@link applyTurn}. */
+  /** Whether entries wait for the next call of {@link applyBatch}. */
   get hasBacklog(): boolean {
     return this.#backlog.length > 0;
   }
@@ -58,7 +58,7 @@ export class EntryApplier<Result> {
   }
 
   /** Applies the backlog and then `committed`, as far as one event loop iteration allows. */
-  applyTurn(committed: readonly LogEntry[], leaderId: NodeId | null): void {
+  applyBatch(committed: readonly LogEntry[], leaderId: NodeId | null): void {
     const { stateMachine, observer } = this.#options;
     const entries = this.hasBacklog ? this.#backlog.concat(committed) : committed;
     const workLimit = (stateMachine.work ?? 0) + WORK_BUDGET_PER_TURN;
@@ -91,7 +91,7 @@ export class EntryApplier<Result> {
 
   /** Resolves the reads whose read index has been applied. */
   answerReads(): void {
-    if (!this.#awaitsSnapshot) this.#options.reads.answer(this.#lastApplied);
+    if (!this.#awaitsSnapshot) this.#options.reads.resolveUpTo(this.#lastApplied);
   }
 
   #apply(entry: LogEntry, leaderId: NodeId | null): void {
@@ -106,8 +106,8 @@ export class EntryApplier<Result> {
     const { stateMachine, observer, proposals, memberChanges } = this.#options;
     const result = stateMachine.apply(entry);
     observer.onApplied?.(entry, result);
-    proposals.onCommandApplied(entry, result, leaderId);
-    memberChanges.onNonCommandCommitted(entry.index, leaderId);
+    proposals.onEntryApplied(entry, result, leaderId);
+    memberChanges.onOtherEntryCommitted(entry.index, leaderId);
   }
 
   /**
@@ -117,8 +117,8 @@ export class EntryApplier<Result> {
   #applyNonCommand(entry: LogEntry, leaderId: NodeId | null): void {
     const { observer, proposals, memberChanges } = this.#options;
     observer.onApplied?.(entry, null);
-    proposals.onNonCommandCommitted(entry.index, leaderId);
-    if (entry.kind === "configuration") memberChanges.onCommandApplied(entry, null, leaderId);
-    else memberChanges.onNonCommandCommitted(entry.index, leaderId);
+    proposals.onOtherEntryCommitted(entry.index, leaderId);
+    if (entry.kind === "configuration") memberChanges.onEntryApplied(entry, null, leaderId);
+    else memberChanges.onOtherEntryCommitted(entry.index, leaderId);
   }
 }

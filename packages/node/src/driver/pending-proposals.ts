@@ -68,7 +68,7 @@ export class PendingProposals<Result> {
   }
 
   /** The command at `entry` was applied. Resolves the proposal at its index, if there is one. */
-  onCommandApplied(entry: EntryId, result: Result, leaderId: NodeId | null): void {
+  onEntryApplied(entry: EntryId, result: Result, leaderId: NodeId | null): void {
     const pending = this.#take(entry.index);
     if (pending === undefined) return;
     if (pending.term === entry.term) {
@@ -82,7 +82,7 @@ export class PendingProposals<Result> {
    * Fails the proposal at `index`, if there is one. A no-op or a configuration was committed at
    * that index, so the proposed command can never be committed.
    */
-  onNonCommandCommitted(index: LogIndex, leaderId: NodeId | null): void {
+  onOtherEntryCommitted(index: LogIndex, leaderId: NodeId | null): void {
     this.#fail(this.#take(index), "notApplied", leaderId);
   }
 

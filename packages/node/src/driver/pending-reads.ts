@@ -24,8 +24,8 @@ export class PendingReads {
   }
 
   /**
-   * Records that the Raft core confirmed a read's index. {@link answer} resolves the read once the
-   * log is applied up to that index.
+   * Records that the Raft core confirmed a read's index. {@link resolveUpTo} resolves the read once
+   * the log is applied up to that index.
    */
   confirm(state: ReadState): void {
     const done = this.#take(state.requestId);
@@ -36,7 +36,7 @@ export class PendingReads {
   }
 
   /** Resolves every confirmed read whose read index is at most `appliedIndex`. */
-  answer(appliedIndex: LogIndex): void {
+  resolveUpTo(appliedIndex: LogIndex): void {
     let count = 0;
     while ((this.#confirmed[count]?.readIndex ?? Number.POSITIVE_INFINITY) <= appliedIndex) count++;
     if (count === 0) return;

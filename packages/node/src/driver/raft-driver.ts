@@ -634,7 +634,7 @@ export class RaftDriver<Result> {
 
   #apply(entries: readonly LogEntry[], leaderId: NodeId | null): void {
     if (entries.length === 0 && !this.#applier.hasBacklog) return;
-    this.#applier.applyTurn(entries, leaderId);
+    this.#applier.applyBatch(entries, leaderId);
     this.#snapshots.onBatchApplied();
     this.#applier.answerReads();
   }

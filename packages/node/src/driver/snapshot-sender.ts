@@ -61,10 +61,10 @@ export class SnapshotSender {
   #nextSendMs = 0;
   #rateLimitTimer: Timer | null = null;
 
-  /** `stored` identifies the latest durable snapshot. Its index is 0 if there is none. */
-  constructor(options: SnapshotSenderOptions, stored: SnapshotPoint) {
+  /** `durableSnapshot` identifies the latest durable snapshot. Its index is 0 if there is none. */
+  constructor(options: SnapshotSenderOptions, durableSnapshot: SnapshotPoint) {
     this.#options = options;
-    this.#durableSnapshot = stored;
+    this.#durableSnapshot = durableSnapshot;
   }
 
   /**

@@ -258,8 +258,8 @@ export class SnapshotTaker {
    * Starts a snapshot to replace a lost snapshot file, if the disk has space. It starts even if
    * nothing was applied since the lost snapshot.
    */
-  retake(stored: EntryId): void {
-    if (this.#job === null) this.#start(this.#lastApplied ?? stored);
+  retake(lostSnapshotLastEntry: EntryId): void {
+    if (this.#job === null) this.#start(this.#lastApplied ?? lostSnapshotLastEntry);
   }
 
   /** The state is about to be replaced, so the snapshot in progress is obsolete. */

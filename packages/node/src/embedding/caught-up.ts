@@ -18,15 +18,16 @@ export async function caughtUp(
 ): Promise<void> {
   const { timeoutMs, signal } = options ?? {};
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0)) {
-    throw failure("invalid", "timeoutMs must be a number above 0");
+    throw catchUpError("invalid", "timeoutMs must be a number above 0");
   }
   const { server } = supervisor;
   if (server === null) {
     throw (
-      supervisor.failure ?? failure("noLeader", "it is sealed for a recovery that has not finished")
+      supervisor.failure ??
+      catchUpError("noLeader", "it is sealed for a recovery that has not finished")
     );
   }
-  const canceled = (): Error => failure("canceled", "the signal was aborted", signal?.reason);
+  const canceled = (): Error => catchUpError("canceled", "the signal was aborted", signal?.reason);
   if (signal?.aborted === true) throw canceled();
   const { promise: timeoutOrAbort, reject } = Promise.withResolvers<never>();
   const onAbort = (): void => reject(canceled());
@@ -35,7 +36,7 @@ export async function caughtUp(
     timeoutMs === undefined || timeoutMs > TIMER_MAX_MS
       ? null
       : systemClock.after(timeoutMs, () =>
-          reject(failure("timeout", `${timeoutMs} ms have passed`)),
+          reject(catchUpError("timeout", `${timeoutMs} ms have passed`)),
         );
   const leaderWaitMs = timeoutMs === undefined ? pacedMs(LEADER_WAIT_MS, server.isSlow) : Infinity;
   let isOver = false;
@@ -48,7 +49,7 @@ export async function caughtUp(
   }
 }
 
-function failure(code: ClientErrorCode, why: string, cause?: unknown): RequestError {
+function catchUpError(code: ClientErrorCode, why: string, cause?: unknown): RequestError {
   const message = `cannot confirm that this node has caught up: ${why}`;
   return new RequestError(code, "notApplied", { message, cause });
 }

@@ -42,14 +42,14 @@ export class Gates {
   }
 
   /**
-   * Runs `message` through the gates. `pass` is called at once if no gate matches, on release if
+   * Runs `message` through the gates. `deliver` is called at once if no gate matches, on release if
    * the message is held, and never if it is dropped. `peer` is null for a client.
    */
   intercept<M extends WireMessage>(
     direction: Gate["direction"],
     peer: NodeId | null,
     message: M,
-    pass: (message: M) => void,
+    deliver: (message: M) => void,
   ): void {
     const gate = this.#gates.find(
       (candidate) =>
@@ -58,14 +58,14 @@ export class Gates {
         matches(candidate, message),
     );
     const isHoldBufferFull = gate?.action === "hold" && this.#heldBytes >= HELD_MAX_BYTES;
-    if (gate === undefined || (isHoldBufferFull && peer === null)) pass(message);
+    if (gate === undefined || (isHoldBufferFull && peer === null)) deliver(message);
     else if (gate.action === "crash") this.#crash(gate);
     else if (gate.action === "hold" && !isHoldBufferFull) {
       // Copy the message: its bytes may be a view of the socket's read buffer.
       const body = encodeFrame(message).subarray(FRAME_PREFIX_BYTES);
       this.#heldBytes += body.length + HELD_OVERHEAD_BYTES;
       this.#heldMessageRetries.push(() =>
-        this.intercept(direction, peer, decodeBody(body) as M, pass),
+        this.intercept(direction, peer, decodeBody(body) as M, deliver),
       );
     }
   }

@@ -53,10 +53,9 @@ export class ClusterSearch {
     // still have a leader and a higher term, so they must be ignored. In a node's handshake
     // (`hello`), `origin` identifies its cluster, and `replaces` lists the origins of the clusters
     // that were replaced.
-    const supersededOrigins = new Set(reachableNodes.flatMap(({ hello }) => hello.replaces ?? []));
+    const replacedOrigins = new Set(reachableNodes.flatMap(({ hello }) => hello.replaces ?? []));
     const members = reachableNodes.filter(
-      ({ hello, status }) =>
-        status.members.length > 0 && !supersededOrigins.has(hello.origin ?? ""),
+      ({ hello, status }) => status.members.length > 0 && !replacedOrigins.has(hello.origin ?? ""),
     );
     for (const { status } of members) {
       for (const { address } of status.members) this.addAddress(address);

@@ -306,7 +306,7 @@ export class WaitingNode {
   async #pollCluster(): Promise<void> {
     const { name, search } = this.#options;
     const { reservations } = this.#persistedRecord;
-    const survey = withoutSuperseded(await search.survey(), reservations[0]);
+    const survey = withoutReplacedClusters(await search.survey(), reservations[0]);
     // Discard the survey if a new reservation was made meanwhile, because its replies predate that
     // reservation.
     if (!this.#checkStillWaiting() || reservations !== this.#persistedRecord.reservations) return;
@@ -392,13 +392,13 @@ export class WaitingNode {
  * Drops from `survey` the members of the old clusters that a restore replaces. If they come back
  * during the restore, this node must not join them.
  */
-function withoutSuperseded(
+function withoutReplacedClusters(
   survey: SurveyResult,
   reservation: Reservation | undefined,
 ): SurveyResult {
-  const supersededOrigins = reservation?.restore?.replaces ?? [];
+  const replacedOrigins = reservation?.restore?.replaces ?? [];
   const members = survey.members.filter(
-    ({ hello }) => !supersededOrigins.includes(hello.origin ?? ""),
+    ({ hello }) => !replacedOrigins.includes(hello.origin ?? ""),
   );
   return { ...survey, members };
 }

@@ -6,7 +6,7 @@ import { HostedApplication } from "./hosted-application.ts";
  * For each application, a promise that settles when its latest {@link preservingApplicationState}
  * call has ended.
  */
-const lastBorrows = new WeakMap<AnyApplication, Promise<unknown>>();
+const lastQueuedCalls = new WeakMap<AnyApplication, Promise<unknown>>();
 
 /**
  * Returns a copy of the whole state of an application (a user-defined state machine). No running
@@ -60,7 +60,7 @@ export function preservingApplicationState(
       await loadCopy(application, savedState, clock);
     }
   };
-  const borrow = (lastBorrows.get(application) ?? Promise.resolve()).then(run, run);
-  lastBorrows.set(application, borrow);
-  return borrow;
+  const queuedCall = (lastQueuedCalls.get(application) ?? Promise.resolve()).then(run, run);
+  lastQueuedCalls.set(application, queuedCall);
+  return queuedCall;
 }

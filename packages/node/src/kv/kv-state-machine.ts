@@ -36,7 +36,7 @@ import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
 import { RangeView, type ViewListener } from "./mvcc/range-view.ts";
 import { checkRevision } from "./mvcc/revision-check.ts";
-import { ReplySize } from "./reply-size.ts";
+import { ReplySizeEstimator } from "./reply-size.ts";
 import { KvSnapshotError } from "./encoding/snapshot-error.ts";
 import { SplitWork } from "./split-work.ts";
 import { WorkEstimate } from "./work-estimate.ts";
@@ -343,8 +343,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Creates an estimator for the size of one reply. */
-  replySize(): ReplySize {
-    return new ReplySize(this.#state);
+  replySize(): ReplySizeEstimator {
+    return new ReplySizeEstimator(this.#state);
   }
 
   /**
@@ -603,7 +603,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { revision } = state;
     if (command.kind === "upgrade") state.level = upgradedLevel(state.level, command.level);
     const { proposedAtMs: timeMs } = command;
-    state.stampTime(timeMs);
+    state.setWriteTime(timeMs);
     if (timeMs !== undefined && hasFeature(state, "stamps")) {
       state.firstTimed ??= { revision, timeMs };
     }

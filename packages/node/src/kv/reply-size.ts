@@ -20,7 +20,7 @@ const NO_RANGE_END = new Uint8Array(0);
 const DEFAULT_READ_OPTIONS = { revision: 0, limit: 0, keysOnly: false } as const;
 
 /** Estimates the memory that the records of one reply would take, if it were built now. */
-export class ReplySize {
+export class ReplySizeEstimator {
   readonly #state: KvState;
   #keysLeftToScan: number = SCANNED_KEYS_MAX;
 

@@ -86,7 +86,7 @@ export class SplitWork {
       if (command.kind !== "maintain") return false;
       const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
       if (timeMs < state.leases.earliestPossibleExpiryMs) return false;
-      state.stampTime(command.proposedAtMs);
+      state.setWriteTime(command.proposedAtMs);
       this.#leaseExpiry = {
         hashBefore: state.digest(),
         expiredLeases: state.leases.expiredAt(timeMs),
@@ -164,7 +164,7 @@ export class SplitWork {
     if ((writeCount ?? 0) * WORK_PER_WRITE <= workBudget) return false;
     const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
     if (!this.#createClientCommands(entry).wouldApply(command, timeMs)) return false;
-    state.stampTime(command.proposedAtMs);
+    state.setWriteTime(command.proposedAtMs);
     state.setWriteAuthor(state.access.rightsOf(command.principal));
     if (command.kind === "leaseRevoke") state.stage(state.deleteKeysOf(command.leaseId));
     else if (run !== null) state.stage(run.writes());

@@ -46,7 +46,7 @@ export function findEvaluationPoint(
   if (stored !== undefined) {
     return stored.kind === "txn" ? findRetryEvaluationPoint(state, stored, clusterTimeMs) : null;
   }
-  return { revision: state.revision, clusterTimeMs, isRepeat: false };
+  return { revision: state.revision, clusterTimeMs, isRetry: false };
 }
 
 function findRetryEvaluationPoint(
@@ -56,7 +56,7 @@ function findRetryEvaluationPoint(
 ): RunStart | null {
   const revisionBefore = stored.hasChanged ? stored.revision - 1 : stored.revision;
   const isCompacted = revisionBefore < state.versions.compactRevision;
-  return isCompacted ? null : { revision: revisionBefore, clusterTimeMs, isRepeat: true };
+  return isCompacted ? null : { revision: revisionBefore, clusterTimeMs, isRetry: true };
 }
 
 function reuseOrCreateRun(
@@ -64,8 +64,7 @@ function reuseOrCreateRun(
   { transaction, run }: PreparedTransaction,
   start: RunStart,
 ): TransactionRun {
-  const canReuseRun =
-    run?.start.revision === start.revision && run.start.isRepeat === start.isRepeat;
+  const canReuseRun = run?.start.revision === start.revision && run.start.isRetry === start.isRetry;
   return canReuseRun ? run : new TransactionRun(state, transaction, start);
 }
 
@@ -186,7 +185,7 @@ function applyTransaction(
   command: PreparedTransaction,
   at: EntryId,
 ): AppliedChange | StoreRefusal {
-  const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRepeat: false };
+  const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRetry: false };
   // Skip the fast path if evaluation began in advance (`command.run`), because that evaluation may
   // already have made some of the transaction's writes.
   const fastPathOutcome =

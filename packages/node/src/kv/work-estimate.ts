@@ -105,7 +105,7 @@ export class WorkEstimate {
     const start = findEvaluationPoint(this.#state, session, 0);
     if (start === null) return 0;
     this.#revision = start.revision;
-    const work = this.#ofTransaction(transaction);
+    const work = this.#costOfTransaction(transaction);
     return Math.ceil(work + this.#scannedKeyWork + this.#deleteWork);
   }
 
@@ -113,31 +113,31 @@ export class WorkEstimate {
     return (WORK_PER_SCANNED_KEY + WORK_PER_KEY_DELETION) * this.#state.leases.keysOf(id).size;
   }
 
-  #ofTransaction({ compare, success, failure }: Transaction): number {
+  #costOfTransaction({ compare, success, failure }: Transaction): number {
     let work = WORK_PER_STEP * (compare.length + success.length + failure.length);
-    for (const condition of compare) work += this.#ofCompare(condition);
-    return work + Math.max(this.#ofBranch(success), this.#ofBranch(failure));
+    for (const condition of compare) work += this.#costOfCompare(condition);
+    return work + Math.max(this.#costOfBranch(success), this.#costOfBranch(failure));
   }
 
-  #ofBranch(operations: readonly Operation[]): number {
+  #costOfBranch(operations: readonly Operation[]): number {
     let work = 0;
     for (const step of operations) {
-      if (step.kind === "txn") work += this.#ofTransaction(step);
-      else if (step.kind === "put") work += this.#ofPut(step);
-      else if (step.kind === "range") work += this.#ofRange(step);
-      else work += this.#ofDelete(step);
+      if (step.kind === "txn") work += this.#costOfTransaction(step);
+      else if (step.kind === "put") work += this.#costOfPut(step);
+      else if (step.kind === "range") work += this.#costOfRange(step);
+      else work += this.#costOfDelete(step);
     }
     return work;
   }
 
-  #ofCompare(compare: Compare): number {
+  #costOfCompare(compare: Compare): number {
     const extent = this.#extentOf(compare);
     const bytes = compare.target === "value" ? extent.slots * compare.operand.length : 0;
     const compareWork = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
-    return this.#ofCompareOrDeleteScan(compare, extent) + compareWork;
+    return this.#costOfCompareOrDeleteScan(compare, extent) + compareWork;
   }
 
-  #ofPut({ key, value, ignoreValue }: Extract<Operation, { kind: "put" }>): number {
+  #costOfPut({ key, value, ignoreValue }: Extract<Operation, { kind: "put" }>): number {
     const { versions } = this.#state;
     this.#writtenBytes += value.length;
     const currentVersion = ignoreValue ? versions.find(key) : NO_SLOT;
@@ -146,26 +146,26 @@ export class WorkEstimate {
       : (versions.bytesOf(currentVersion) - key.length) / COPIED_BYTES_PER_WORK;
   }
 
-  #ofDelete(range: KeyRange): number {
+  #costOfDelete(range: KeyRange): number {
     const extent = this.#extentOf(range);
     const deleted = Math.min(extent.liveKeys, this.#deletesLeft);
     this.#deletesLeft -= deleted;
     this.#deleteWork += WORK_PER_KEY_DELETION * deleted;
-    return this.#ofCompareOrDeleteScan(range, extent);
+    return this.#costOfCompareOrDeleteScan(range, extent);
   }
 
   /**
    * The cost of scanning for a condition or a delete. With the feature `largeRevisions`, the limit
    * on scanned keys does not stop such a scan.
    */
-  #ofCompareOrDeleteScan(range: KeyRange, extent: RangeSizeBounds): number {
-    if (!this.#allowsLargeDeletes) return this.#ofLimitedScan(extent, this.#revision);
+  #costOfCompareOrDeleteScan(range: KeyRange, extent: RangeSizeBounds): number {
+    if (!this.#allowsLargeDeletes) return this.#costOfLimitedScan(extent, this.#revision);
     const { work } = this.#costOfScan(extent, this.#revision, Infinity);
     if (!isOneKey(range)) this.#unlimitedScanWork += work;
     return work;
   }
 
-  #ofRange(selection: RangeSelection): number {
+  #costOfRange(selection: RangeSelection): number {
     const { revision, sortTarget, countOnly } = selection;
     // A compacted revision makes the store refuse the transaction before reading, so do not charge
     // for reading that far back.
@@ -174,8 +174,8 @@ export class WorkEstimate {
     const extent = this.#extentOf(selection);
     const sortsByValue = sortTarget === "value" && !countOnly && !isOneKey(selection);
     return (
-      this.#ofLimitedScan(extent, readRevision) +
-      (sortsByValue ? this.#ofSort(selection, extent, readRevision) : 0)
+      this.#costOfLimitedScan(extent, readRevision) +
+      (sortsByValue ? this.#costOfSort(selection, extent, readRevision) : 0)
     );
   }
 
@@ -183,7 +183,7 @@ export class WorkEstimate {
    * Estimates a scan that stops at the limit on scanned keys. Adds the per-key cost to
    * `#scannedKeyWork`, and returns the rest of the cost.
    */
-  #ofLimitedScan(extent: RangeSizeBounds, revision: number): number {
+  #costOfLimitedScan(extent: RangeSizeBounds, revision: number): number {
     const { keys, work } = this.#costOfScan(extent, revision, this.#scannableKeysLeft);
     this.#scannableKeysLeft -= keys;
     this.#scannedKeyWork += WORK_PER_SCANNED_KEY * keys;
@@ -217,7 +217,7 @@ export class WorkEstimate {
    * The cost of sorting a range by value. Each round of a merge sort compares every byte at most
    * once.
    */
-  #ofSort(selection: RangeSelection, { slots }: RangeSizeBounds, revision: number): number {
+  #costOfSort(selection: RangeSelection, { slots }: RangeSizeBounds, revision: number): number {
     const { versions } = this.#state;
     let [count, bytes] = [0, 0];
     const scanBounds = {

@@ -39,7 +39,7 @@ export class UnfitLeaderHandOver {
     const principal = { kind: "admin" } as const;
     this.#statusRequestContext = {
       caller: { name, address, isEncrypted: true, principal, node: null, via: null },
-      sharesEntries: false,
+      mayShareLogEntries: false,
       allowsForwarding: false,
       onHistoryUpdate: () => undefined,
       whenWritable: (_request, build) => build(),

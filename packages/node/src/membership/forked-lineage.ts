@@ -34,11 +34,11 @@ interface Dependencies extends Replica {
  */
 export class ForkCheck {
   readonly #node: Dependencies;
-  readonly #onSuperseded: (evidence: string) => void;
+  readonly #onLosingFork: (evidence: string) => void;
   #isConfirmingQuorum = false;
 
-  constructor(node: Dependencies, onSuperseded: (evidence: string) => void) {
-    this.#onSuperseded = onSuperseded;
+  constructor(node: Dependencies, onLosingFork: (evidence: string) => void) {
+    this.#onLosingFork = onLosingFork;
     this.#node = node;
   }
 
@@ -53,7 +53,10 @@ export class ForkCheck {
     // If the peer's origin differs, `Admission` refuses the peer with a more accurate reason.
     if (forkRevision === null || peer.origin !== driver.view().origin?.id) return null;
     const forkDescription = `${peer.from} continues differently after revision ${forkRevision}`;
-    this.#stopIfSuperseded(peer, `${forkDescription}, and this node has reached ${store.revision}`);
+    this.#stopIfOnLosingSide(
+      peer,
+      `${forkDescription}, and this node has reached ${store.revision}`,
+    );
     const names = [identity.nodeId, peer.from].sort().join(" and ");
     return {
       type: "HelloRefused",
@@ -69,7 +72,7 @@ export class ForkCheck {
    * Stops this node if the peer's side of the fork has a leader, and this node's side has no
    * quorum.
    */
-  #stopIfSuperseded({ hasLeader, configurationIndex }: Hello, evidence: string): void {
+  #stopIfOnLosingSide({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { identity, driver, participation } = this.#node;
     const ownView = driver.view();
     const peerConfigAheadBy = (configurationIndex ?? 0) - ownView.configurationIndex;
@@ -86,7 +89,7 @@ export class ForkCheck {
       this.#isConfirmingQuorum = true;
       confirmQuorum(this.#node, (hasQuorum) => {
         if (hasQuorum) this.#isConfirmingQuorum = false;
-        else this.#onSuperseded(evidence);
+        else this.#onLosingFork(evidence);
       });
     }
   }

@@ -124,15 +124,15 @@ export class Handshakes {
    * Builds this node's hello. `to` is the peer being dialed, or null when replying on an inbound
    * connection.
    */
-  hello(to: NodeId | null, bulk: boolean): Hello {
+  hello(to: NodeId | null, isSnapshotConnection: boolean): Hello {
     const { etcdUrl } = this.#node;
     const acquaintances = this.#peersIfBootstrapping()?.knownNodes ?? this.#expectedIncarnation(to);
     const { joinedOriginId } = this.#admission;
     const hello = createHello(
       this.#node,
-      { joinedOriginId: joinedOriginId, acquaintances },
+      { joinedOriginId, acquaintances },
       to,
-      bulk,
+      isSnapshotConnection,
     );
     if (to === null) return hello;
     const { exclusion, standing } = this.#node.participation;

@@ -77,11 +77,7 @@ export function planChange(
     case "updateAddress":
       return planAddressUpdate(configuration, change, knownAddresses);
     case "replace":
-      return planReplace(
-        view,
-        { ...change, force },
-        { knownAddresses: knownAddresses, hasCaughtUp: false },
-      );
+      return planReplace(view, { ...change, force }, { knownAddresses, hasCaughtUp: false });
   }
 }
 

@@ -140,7 +140,7 @@ export class Membership {
     const ownIdentity = { ...identity, bootNumber: directory.identity.bootNumber };
     const recordedIdentity = id === identity.nodeId ? ownIdentity : directory.peerIdentity(id);
     const facts = {
-      probeResult: probeResult,
+      probeResult,
       knownIdentity: recordedIdentity,
       force: request.force,
       hasOrigin,

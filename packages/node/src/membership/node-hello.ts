@@ -22,7 +22,7 @@ import {
 } from "@quorate/wire";
 import { NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { RaftView } from "../raft/index.ts";
-import { BULK_CAPABILITY } from "../transport/inbound.ts";
+import { SNAPSHOT_CONNECTION_CAPABILITY } from "../transport/inbound.ts";
 import type { KnownMembers } from "../transport/peer-admission.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Replica } from "./replica.ts";
@@ -82,7 +82,9 @@ export function createHello(
   return {
     ...baseHello(node.identity),
     to,
-    capabilities: isSnapshotConnection ? [...CAPABILITIES, BULK_CAPABILITY] : CAPABILITIES,
+    capabilities: isSnapshotConnection
+      ? [...CAPABILITIES, SNAPSHOT_CONNECTION_CAPABILITY]
+      : CAPABILITIES,
     bootNumber: node.directory.identity.bootNumber,
     configurationIndex: view.configurationIndex,
     ...(origin === null ? {} : { origin }),
@@ -151,6 +153,6 @@ export function knownMembersOf(view: RaftView): KnownMembers {
     isCommitted,
     origin,
     isEmpty,
-    hasIntactLog: hasIntactLog,
+    hasIntactLog,
   };
 }

@@ -4,7 +4,7 @@ import { majorityOf } from "../raft/index.ts";
 import type { LagMonitor } from "../reports/lag-monitor.ts";
 
 /** How a change of voters affects the number of failures that the cluster tolerates. */
-export interface QuorumArithmetic {
+export interface QuorumImpact {
   /**
    * Text for the operator: how many voters respond, and how many may fail, before, during and after
    * the change.
@@ -27,7 +27,7 @@ export function describeQuorum(
   nodeId: NodeId,
   voters: readonly NodeId[],
   lag: LagMonitor,
-): QuorumArithmetic {
+): QuorumImpact {
   const respondingIds = new Set(
     view.peers.filter((peer) => peer.recentlyActive).map(({ id }) => id),
   );

@@ -3,7 +3,11 @@ import { LARGEST_USERS_COUNT } from "../budget/memory-budget.ts";
 import { MEMORY_USES } from "../budget/shares.ts";
 import type { StateMetric } from "./state-metrics.ts";
 
-const POOLS = ["users", "strangers"] as const;
+/** Each pool's label in the metrics, and its field in the budget. */
+const POOLS = [
+  ["users", "authenticatedPool"],
+  ["strangers", "unauthenticatedPool"],
+] as const;
 
 /**
  * Metrics of the memory held for clients. The pool `strangers` is for unauthenticated connections.
@@ -14,14 +18,16 @@ export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
   [
     "quorate_memory_budget_bytes",
     "The memory that the node may hold for clients.",
-    (budget) => POOLS.map((pool) => [{ pool }, budget[pool].capacityBytes]),
+    (budget) => POOLS.map(([pool, field]) => [{ pool }, budget[field].capacityBytes]),
     "pool",
   ],
   [
     "quorate_memory_budget_used_bytes",
     "What it holds for them.",
     (budget) =>
-      POOLS.flatMap((pool) => MEMORY_USES.map((use) => [{ pool, use }, budget[pool].usage[use]])),
+      POOLS.flatMap(([pool, field]) =>
+        MEMORY_USES.map((use) => [{ pool, use }, budget[field].usage[use]]),
+      ),
     "pool",
     "use",
   ],
@@ -39,7 +45,8 @@ export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
   [
     "quorate_memory_budget_waiting",
     "Requests and replies that wait for memory.",
-    ({ users, strangers }) => users.waitingCount + strangers.waitingCount,
+    ({ authenticatedPool, unauthenticatedPool }) =>
+      authenticatedPool.waitingCount + unauthenticatedPool.waitingCount,
   ],
   [
     "quorate_memory_budget_refusals_total",

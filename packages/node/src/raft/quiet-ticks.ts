@@ -8,12 +8,13 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
  */
 export function countQuietTicks(state: RaftState): number {
   if (!state.persistence.isSettled(state.commitIndex) || state.forwardedReads.size > 0) return 0;
-  const ticks = state.leader === null ? followerTicks(state) : leaderTicks(state, state.leader);
+  const ticks =
+    state.leader === null ? followerQuietTicks(state) : leaderQuietTicks(state, state.leader);
   return Math.max(0, ticks);
 }
 
 /** A follower can sleep until the leader's next heartbeat is one tick late. */
-function followerTicks(state: RaftState): number {
+function followerQuietTicks(state: RaftState): number {
   if (state.leaderId === null) return 0;
   return Math.min(
     state.config.heartbeatTicks + 1 - state.leaderSilenceTicks,
@@ -23,7 +24,7 @@ function followerTicks(state: RaftState): number {
 }
 
 /** A leader can sleep until its next heartbeat is due. */
-function leaderTicks(state: RaftState, leader: LeaderState): number {
+function leaderQuietTicks(state: RaftState, leader: LeaderState): number {
   const { config, configuration } = state;
   const isWaiting = leader.transfer !== null || leader.waitingReads.length > 0;
   if (isWaiting || configuration.staging.length > 0) return 0;

@@ -35,7 +35,7 @@ export interface SealedNodeOptions {
   /** The data that the node had as a member, preserved for the recovery. */
   readonly sealedData: SealedData;
   /** Writes that data as a backup, from which the new cluster is restored. */
-  readonly copyWriter: RecoveryBackupWriter;
+  readonly backupWriter: RecoveryBackupWriter;
   readonly log: Log;
   /**
    * Called when the recovery is cancelled and the waiting node has stopped. The owner then closes
@@ -115,9 +115,9 @@ export class SealedNode {
 
   /** Never rejects. */
   async #readBackupChunk({ requestId, offset }: ReadCopyRequest): Promise<CopyReply | Refusal> {
-    const { sealedData, copyWriter } = this.#options;
+    const { sealedData, backupWriter } = this.#options;
     try {
-      const sizeBytes = copyWriter.getSizeOrStartWriting();
+      const sizeBytes = backupWriter.getSizeOrStartWriting();
       const hasDataAtOffset = offset < (sizeBytes ?? 0);
       const data = hasDataAtOffset
         ? await sealedData.readCopy(offset, CHUNK_BYTES)
@@ -126,7 +126,7 @@ export class SealedNode {
         type: "CopyReply",
         requestId,
         sizeBytes,
-        workedBytes: copyWriter.processedBytes,
+        workedBytes: backupWriter.processedBytes,
         data,
       };
     } catch (error) {

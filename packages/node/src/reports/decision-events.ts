@@ -39,7 +39,7 @@ export class DecisionEvents implements Observer {
   #lastSender: NodeId = "";
   #lastVoteRequest: RequestVote | PreVote | null = null;
   readonly #lastLeaderContact = { term: 0, atMs: 0 };
-  #exitedLeaderId: NodeId | null = null;
+  #downLeaderId: NodeId | null = null;
   #campaignBeganMs = 0;
   #ledSinceMs = 0;
 
@@ -53,7 +53,7 @@ export class DecisionEvents implements Observer {
     // The follower that is first in line to succeed it then campaigns at once (`firstInOrder`).
     // These two calls are one decision, so nothing is reported in between.
     if (reason !== "firstInOrder") this.#reportChanges();
-    if (reason === "timerShortened") this.#exitedLeaderId = this.#options.view().leaderId;
+    if (reason === "timerShortened") this.#downLeaderId = this.#options.view().leaderId;
     this.#pendingReason = reason;
   }
 
@@ -62,7 +62,7 @@ export class DecisionEvents implements Observer {
    * grants a vote.
    */
   defers(reason: FollowReason): void {
-    this.#exitedLeaderId = null;
+    this.#downLeaderId = null;
     if (this.#pendingReason !== null) return;
     this.#reportChanges();
     this.#pendingReason = reason;
@@ -163,13 +163,13 @@ export class DecisionEvents implements Observer {
     const leaderSilenceMs =
       this.#lastLeaderContact.term === 0 ? null : Math.round(nowMs - this.#lastLeaderContact.atMs);
     const { withdrawalReason } = this;
-    const downLeader = this.#exitedLeaderId;
+    const downLeader = this.#downLeaderId;
     const why = reasonText(reason, {
       before,
       after,
       leaderSilenceMs,
       downLeader,
-      withdrawalReason: withdrawalReason,
+      withdrawalReason,
     });
     const { role: from, currentTerm: previousTerm } = before;
     const { role: to, currentTerm: term, leaderId, lastLogIndex, lastLogTerm } = after;
@@ -207,7 +207,7 @@ export class DecisionEvents implements Observer {
         details,
       );
     }
-    this.#exitedLeaderId = null;
+    this.#downLeaderId = null;
     this.#refusedBy.clear();
   }
 

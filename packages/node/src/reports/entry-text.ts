@@ -35,10 +35,10 @@ function commandText(command: DecodedCommand): string {
     case "put":
     case "delete":
     case "txn":
-      return stepText(command);
+      return operationText(command);
     case "changes":
     case "mixedChanges":
-      return stepsText(command.changes);
+      return operationsText(command.changes);
     case "openSession":
       return "open a client session";
     case "keepSession":
@@ -87,13 +87,13 @@ function accessText(change: AccessChange): string {
   return [change.kind, ...names.map((name) => preview(Buffer.from(name)))].join(" ");
 }
 
-function stepsText(steps: readonly (ListedChange | Operation)[]): string {
-  const listed = steps.slice(0, LISTED_ITEMS_MAX).map(stepText).join(", ");
+function operationsText(steps: readonly (ListedChange | Operation)[]): string {
+  const listed = steps.slice(0, LISTED_ITEMS_MAX).map(operationText).join(", ");
   return steps.length === 1 ? listed : `${steps.length} operations: ${listed}`;
 }
 
-function stepText(step: ListedChange | Operation): string {
-  if ("transaction" in step) return `txn: ${stepsText(step.transaction.success)}`;
+function operationText(step: ListedChange | Operation): string {
+  if ("transaction" in step) return `txn: ${operationsText(step.transaction.success)}`;
   if (step.kind === "txn") return "txn";
   if (step.kind === "put") return `put ${preview(step.key)}=${preview(step.value)}`;
   return `${step.kind === "range" ? "get" : "del"} ${preview(step.key)}`;

@@ -17,17 +17,18 @@ type Fields = Readonly<Record<string, unknown>>;
  * `skipped`. Access-control changes are always logged, because only `root` can cause them.
  */
 export function rateLimitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
-  const kinds = new Map<string, { tokens: number; atMs: number; skipped: number }>();
+  const bucketsByKind = new Map<string, { tokens: number; atMs: number; skipped: number }>();
   const write = (level: Level, fields: Fields, text: string): void => {
     if (fields["event"] === "accessChanged") return log[level](fields, text);
     const lineKind = `${level} ${kindOf(fields, text)}`;
-    const kind = kinds.size < KINDS_MAX || kinds.has(lineKind) ? lineKind : "";
+    const kind = bucketsByKind.size < KINDS_MAX || bucketsByKind.has(lineKind) ? lineKind : "";
     const nowMs = clock.nowMs();
-    const bucket = kinds.get(kind) ?? { tokens: BURST, atMs: nowMs, skipped: 0 };
+    const bucket = bucketsByKind.get(kind) ?? { tokens: BURST, atMs: nowMs, skipped: 0 };
     const tokens = Math.min(BURST, bucket.tokens + (nowMs - bucket.atMs) / REFILL_INTERVAL_MS);
     const { skipped } = bucket;
-    if (tokens < 1) return void kinds.set(kind, { tokens, atMs: nowMs, skipped: skipped + 1 });
-    kinds.set(kind, { tokens: tokens - 1, atMs: nowMs, skipped: 0 });
+    if (tokens < 1)
+      return void bucketsByKind.set(kind, { tokens, atMs: nowMs, skipped: skipped + 1 });
+    bucketsByKind.set(kind, { tokens: tokens - 1, atMs: nowMs, skipped: 0 });
     log[level](skipped === 0 ? fields : { ...fields, skipped }, text);
   };
   const forLevel = (level: Level): Log[Level] =>

@@ -5,48 +5,57 @@ import type { SnapshotWork } from "../driver/driver-outcomes.ts";
 import type { EventDraft } from "./event-text.ts";
 import { formatDuration } from "./event-text.ts";
 
-export function snapshotTaken(name: SnapshotName, work: SnapshotWork): EventDraft {
+export function snapshotTaken(snapshot: SnapshotName, work: SnapshotWork): EventDraft {
   return {
     kind: "snapshotTaken",
     severity: "info",
-    text: `took a snapshot at ${formatPosition(name)}, ${formatCost(work)}`,
-    details: detailsOf(name, work),
+    text: `took a snapshot at ${formatPosition(snapshot)}, ${formatCost(work)}`,
+    details: detailsOf(snapshot, work),
   };
 }
 
-export function snapshotInstalled(name: SnapshotName, work: SnapshotWork): EventDraft {
+export function snapshotInstalled(snapshot: SnapshotName, work: SnapshotWork): EventDraft {
   return {
     kind: "snapshotInstalled",
     severity: "good",
-    text: `installed the leader's snapshot at ${formatPosition(name)}, ${formatCost(work)}`,
-    details: detailsOf(name, work),
+    text: `installed the leader's snapshot at ${formatPosition(snapshot)}, ${formatCost(work)}`,
+    details: detailsOf(snapshot, work),
   };
 }
 
-export function snapshotSending(to: NodeId, name: SnapshotName, totalBytes: number): EventDraft {
+export function snapshotSending(
+  to: NodeId,
+  snapshot: SnapshotName,
+  totalBytes: number,
+): EventDraft {
   return {
     kind: "snapshotSending",
     severity: "info",
-    text: `started sending ${to} the snapshot at ${formatPosition(name)}, ${formatBytes(totalBytes, "binary")}`,
-    details: { to, index: name.lastIncludedIndex, term: name.lastIncludedTerm, bytes: totalBytes },
+    text: `started sending ${to} the snapshot at ${formatPosition(snapshot)}, ${formatBytes(totalBytes, "binary")}`,
+    details: {
+      to,
+      index: snapshot.lastIncludedIndex,
+      term: snapshot.lastIncludedTerm,
+      bytes: totalBytes,
+    },
   };
 }
 
-export function snapshotDamaged(from: NodeId, name: SnapshotName): EventDraft {
+export function snapshotDamaged(from: NodeId, snapshot: SnapshotName): EventDraft {
   return {
     kind: "snapshotDamaged",
     severity: "bad",
-    text: `received a damaged snapshot from ${from} at ${formatPosition(name)}; requested it again`,
-    details: { from, index: name.lastIncludedIndex, term: name.lastIncludedTerm },
+    text: `received a damaged snapshot from ${from} at ${formatPosition(snapshot)}; requested it again`,
+    details: { from, index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm },
   };
 }
 
-export function snapshotRejected(name: SnapshotName, failure: string): EventDraft {
+export function snapshotRejected(snapshot: SnapshotName, failure: string): EventDraft {
   return {
     kind: "snapshotRejected",
     severity: "bad",
     text: `keeps its log, because ${failure}`,
-    details: { index: name.lastIncludedIndex, term: name.lastIncludedTerm },
+    details: { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm },
   };
 }
 
@@ -58,10 +67,13 @@ function formatCost({ bytes, durationMs }: SnapshotWork): string {
   return `${formatBytes(bytes, "binary")} in ${formatDuration(durationMs)}`;
 }
 
-function detailsOf(name: SnapshotName, { bytes, durationMs }: SnapshotWork): EventDraft["details"] {
+function detailsOf(
+  snapshot: SnapshotName,
+  { bytes, durationMs }: SnapshotWork,
+): EventDraft["details"] {
   return {
-    index: name.lastIncludedIndex,
-    term: name.lastIncludedTerm,
+    index: snapshot.lastIncludedIndex,
+    term: snapshot.lastIncludedTerm,
     bytes,
     durationMs: Math.round(durationMs),
   };

@@ -18,7 +18,7 @@ export interface VersionedFlags extends SecurityFlags {
 /** The part of a data directory that holds the flags. */
 export interface FlagStorage {
   peerIdentity(id: NodeId): PeerBoot | null;
-  rememberPeer(id: NodeId, start: PeerBoot, done: () => void): void;
+  rememberPeer(id: NodeId, row: PeerBoot, done: () => void): void;
 }
 
 /**
@@ -34,10 +34,10 @@ export class DurableFlags implements SecurityFlags {
   readonly #appliedFlags: () => VersionedFlags;
   #stored: VersionedFlags;
 
-  constructor(storage: FlagStorage, applied: () => VersionedFlags) {
+  constructor(storage: FlagStorage, appliedFlags: () => VersionedFlags) {
     const row = storage.peerIdentity(FLAGS_ROW_ID);
     this.#storage = storage;
-    this.#appliedFlags = applied;
+    this.#appliedFlags = appliedFlags;
     this.#stored = {
       revision: row?.bootNumber ?? 0,
       isTlsRequired: row !== null,

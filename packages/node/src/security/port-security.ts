@@ -46,7 +46,7 @@ export interface PortSecurityOptions {
 }
 
 /** Why a node without a certificate refuses everyone once its cluster requires TLS. */
-export const KEY_MISSING: HelloRefused = {
+export const CERTIFICATE_MISSING: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
   message: "the cluster requires TLS, but this node was started without a certificate",
@@ -129,7 +129,7 @@ export class PortSecurity implements SecurityFlags {
   }
 
   /** Whether TLS is required but the node has no certificate. It then refuses all connections. */
-  get isKeyMissing(): boolean {
+  get isCertificateMissing(): boolean {
     return this.isTlsRequired && !this.hasCertificate;
   }
 
@@ -147,7 +147,8 @@ export class PortSecurity implements SecurityFlags {
       stack: this.#options.stack,
       security: this.listenerSecurity,
       clients: this.clientRules,
-      accept: (...args) => (this.isKeyMissing ? KEY_MISSING : options.accept(...args)),
+      accept: (...args) =>
+        this.isCertificateMissing ? CERTIFICATE_MISSING : options.accept(...args),
       onConnection: (connection) => {
         if (connection.remoteIdentity?.kind === "node") {
           this.#memberHosts.learn(connection.remoteAddress);
@@ -179,7 +180,7 @@ export class PortSecurity implements SecurityFlags {
     certificate: RemoteCertificate | undefined,
   ): HelloRefused | null {
     let refusal = refuseClient(certificate, this.#options.clusterId);
-    if (this.isKeyMissing) refusal = KEY_MISSING;
+    if (this.isCertificateMissing) refusal = CERTIFICATE_MISSING;
     else if (this.isTlsRequired && !connection.isEncrypted) refusal = TLS_REQUIRED;
     if (refusal === null) {
       this.#trackOrClose(connection);
@@ -218,8 +219,8 @@ export class PortSecurity implements SecurityFlags {
     this.#wasTlsRequired = true;
     const { log } = this.#options;
     const closed = this.#connections.closePlaintext();
-    if (this.isKeyMissing) {
-      log.warn({ code: "tls" }, `${KEY_MISSING.message}; ${KEY_MISSING.remedy}`);
+    if (this.isCertificateMissing) {
+      log.warn({ code: "tls" }, `${CERTIFICATE_MISSING.message}; ${CERTIFICATE_MISSING.remedy}`);
     } else {
       log.info({ closed }, "TLS is required from now on");
     }

@@ -90,12 +90,12 @@ interface LoadedTls extends TlsIdentity {
   readonly loadedAtMs: number;
 }
 
-async function load(node: NodeTlsConfig, files: Files, loadedAtMs: number): Promise<LoadedTls> {
-  const { source } = node;
+async function load(config: NodeTlsConfig, files: Files, loadedAtMs: number): Promise<LoadedTls> {
+  const { source } = config;
   const identity =
     source.kind === "clusterKey"
-      ? await issueOwnCertificate(files[0], { ...node, names: source.names }, loadedAtMs)
-      : await checkExternalCertificate(files, node, loadedAtMs);
+      ? await issueOwnCertificate(files[0], { ...config, names: source.names }, loadedAtMs)
+      : await checkExternalCertificate(files, config, loadedAtMs);
   return { ...identity, files, loadedAtMs };
 }
 
@@ -118,8 +118,8 @@ export class TlsMaterial {
   #isClosed = false;
 
   /** Only {@link openTlsMaterial} calls this. */
-  constructor(node: NodeTlsConfig, environment: Required<TlsEnvironment>, loaded: LoadedTls) {
-    this.#config = node;
+  constructor(config: NodeTlsConfig, environment: Required<TlsEnvironment>, loaded: LoadedTls) {
+    this.#config = config;
     this.#environment = environment;
     this.#loaded = loaded;
     this.#logWarnings();

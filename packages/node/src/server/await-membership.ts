@@ -71,7 +71,7 @@ export async function awaitMembership(
   };
   const directory = await BlankDirectory.open(directoryOptions);
   if (directory === null) return "member";
-  monitor?.enter({ kind: "waiting" });
+  monitor?.setPhase({ kind: "waiting" });
   dependencies.etcd?.setPhase({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
@@ -158,7 +158,7 @@ async function waitWhileSealed(
 ): Promise<void> {
   const { clock, log, signal: stopSignal, application = null } = dependencies;
   const unsealController = new AbortController();
-  const copyWriter = new RecoveryBackupWriter({
+  const backupWriter = new RecoveryBackupWriter({
     sealedData: sealedDirectory,
     application,
     clock,
@@ -167,7 +167,7 @@ async function waitWhileSealed(
   });
   const sealed = new SealedNode({
     sealedData: sealedDirectory,
-    copyWriter,
+    backupWriter,
     log,
     onUnsealed: () => unsealController.abort(),
   });
@@ -181,7 +181,7 @@ async function waitWhileSealed(
   } catch (error) {
     if (error !== unsealController.signal.reason) throw error;
   } finally {
-    await copyWriter.close();
+    await backupWriter.close();
   }
 }
 

@@ -43,7 +43,7 @@ import { combineObservers } from "../reports/observers.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
 import { lastRecoveredIndex, Telemetry } from "../reports/telemetry.ts";
 import { DurableFlags } from "../security/durable-flags.ts";
-import { KEY_MISSING, PortSecurity } from "../security/port-security.ts";
+import { CERTIFICATE_MISSING, PortSecurity } from "../security/port-security.ts";
 import { AccessControl } from "../service/access/access-control.ts";
 import { budgetOwner } from "../service/access/budget-owner.ts";
 import { BackupRequests } from "../service/backup/backup-requests.ts";
@@ -57,7 +57,7 @@ import { ProgressMonitor } from "../service/progress-monitor.ts";
 import { RecoveryHandler } from "../service/recovery-handler.ts";
 import { RequestRouter } from "../service/request-router.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
-import { ClusterClock, newestStampMs } from "../service/writes/cluster-clock.ts";
+import { ClusterClock, newestCommandTimeMs } from "../service/writes/cluster-clock.ts";
 import { Proposer } from "../service/writes/proposer.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
@@ -198,7 +198,7 @@ export class NodeAssembly implements ServiceDependencies {
     this.clusterClock = new ClusterClock(
       () => clock.nowMs(),
       store,
-      () => newestStampMs(this.driver),
+      () => newestCommandTimeMs(this.driver),
       this.identity.messageDelayMs,
     );
     this.proposer = new Proposer(this.driver, this.clusterClock, store, this.wallMs);
@@ -337,7 +337,9 @@ export class NodeAssembly implements ServiceDependencies {
       peers: [],
       helloTo: (peer, bulk) => this.handshakes.hello(peer, bulk),
       judge: (hello) =>
-        this.security.isKeyMissing ? KEY_MISSING : this.handshakes.validateOutbound(hello),
+        this.security.isCertificateMissing
+          ? CERTIFICATE_MISSING
+          : this.handshakes.validateOutbound(hello),
       whenReady: (dial) => this.#startupReplay.whenDone(dial),
       dialer: this.security.dialer,
       limits: peerLinkLimits,

@@ -18,7 +18,7 @@ export interface OpenMonitor {
   readonly address: string;
   readonly meter: Meter;
   /** Sets the node's lifecycle phase, which the health probes report. */
-  enter(phase: NodePhase): void;
+  setPhase(phase: NodePhase): void;
   close(): Promise<void>;
 }
 
@@ -60,10 +60,10 @@ export async function openMonitor(
   });
   const bound = formatAddress(monitor.httpServer);
   log.info({ httpAddress: bound }, `serving /metrics, /livez and /readyz at http://${bound}`);
-  const enter = (phase: NodePhase): void => {
+  const setPhase = (phase: NodePhase): void => {
     monitor.phase = phase;
   };
-  return { address: bound, meter: monitor.eventMetrics, enter, close };
+  return { address: bound, meter: monitor.eventMetrics, setPhase, close };
 }
 
 export function monitoredNode(node: NodeAssembly): MonitoredNode {

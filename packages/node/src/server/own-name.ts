@@ -107,8 +107,8 @@ async function findNameByIp(members: readonly Member[], machine: Machine): Promi
     `is missing, and initial-cluster lists neither this machine's host name (${machine.hostname()}) nor one of its addresses` +
     (unresolved.length === 0 ? "" : `; the hosts of ${namesOf(unresolved)} do not resolve`);
   const remedy = `--name with one of ${namesOf(members)}; for a new member, --name NAME --advertise HOST:PORT`;
-  const faults = [{ key: "name", problem, remedy }];
-  throw unresolved.length === 0 ? new ConfigError(faults) : new NoNameYetError(faults);
+  const problems = [{ key: "name", problem, remedy }];
+  throw unresolved.length === 0 ? new ConfigError(problems) : new NoNameYetError(problems);
 }
 
 function hostOf({ address }: Member): string {

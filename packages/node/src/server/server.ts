@@ -22,7 +22,7 @@ import { silentLogger, type Log } from "../reports/log.ts";
 import { createIdentity } from "../reports/node-status.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
 import { StartProgress } from "../reports/start-progress.ts";
-import { KEY_MISSING } from "../security/port-security.ts";
+import { CERTIFICATE_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import type { SealOptions } from "../service/recovery-handler.ts";
 import type { SqliteStorage } from "../storage/index.ts";
@@ -174,7 +174,7 @@ async function openAndServe(
   ) {
     return openAndServe(givenConfig, dependencies);
   }
-  dependencies.monitor?.enter({ kind: "loading" });
+  dependencies.monitor?.setPhase({ kind: "loading" });
   dependencies.etcd?.setPhase({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
   warnIfApplyGetsNoContext(application, log);
@@ -300,7 +300,7 @@ export class QuorateServer {
       },
       failureBoundary: this.#failureBoundary,
       onRefused,
-      onClusterReplaced: (replacement) => this.#haltAsSuperseded(replacement, dependencies),
+      onClusterReplaced: (replacement) => this.#haltAsReplaced(replacement, dependencies),
       onCommittedLogConflict: (evidence) => {
         const error = contradictedError(config.dataDirectory, evidence);
         this.halt(error);
@@ -366,8 +366,8 @@ export class QuorateServer {
 
   /** Listens, then starts the node. Only {@link startServer} calls this. */
   async open(): Promise<void> {
-    if (this.#node.security.isKeyMissing) {
-      const { message: problem, remedy } = KEY_MISSING;
+    if (this.#node.security.isCertificateMissing) {
+      const { message: problem, remedy } = CERTIFICATE_MISSING;
       throw new ConfigError([{ key: "cluster-key", problem, remedy }]);
     }
     this.#listener = createPortListener(
@@ -385,11 +385,11 @@ export class QuorateServer {
 
   #setPhase(kind: "serving" | "stopping"): void {
     const phase = { kind, node: monitoredNode(this.#node) };
-    this.#monitor?.enter(phase);
+    this.#monitor?.setPhase(phase);
     this.#etcd?.setPhase(phase);
   }
 
-  #haltAsSuperseded(replacement: Replacement, { onReplaced }: ServerDependencies): void {
+  #haltAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
     // A stopping server may already have released the directory, which may belong to the new
     // cluster by now.
     if (this.#stopped !== null) return;

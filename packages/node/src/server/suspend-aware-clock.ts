@@ -74,16 +74,16 @@ export class SuspendAwareClock implements Clock {
   }
 
   #measureOffset(): number {
-    let fastestSample = { tookMs: Number.POSITIVE_INFINITY, aheadMs: 0 };
+    let fastestSample = { tookMs: Number.POSITIVE_INFINITY, offsetMs: 0 };
     for (let sample = 0; sample < INITIAL_SAMPLES; sample += 1) {
       const beforeMs = this.#awakeClock.nowMs();
       const uptimeMs = this.#readUptime();
       const afterMs = this.#awakeClock.nowMs();
       const tookMs = afterMs - beforeMs;
       if (uptimeMs !== null && tookMs < fastestSample.tookMs) {
-        fastestSample = { tookMs, aheadMs: uptimeMs - afterMs };
+        fastestSample = { tookMs, offsetMs: uptimeMs - afterMs };
       }
     }
-    return fastestSample.aheadMs;
+    return fastestSample.offsetMs;
   }
 }

@@ -55,7 +55,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
   }
 
   /** Injects the requested fault into this node. */
-  aimFault({ requestId, fault, ttlMs }: AimFaultRequest): Result {
+  injectFault({ requestId, fault, ttlMs }: AimFaultRequest): Result {
     const { faults } = this.#node;
     if (faults === null) return { code: "faultsNotAllowed" };
     const message = faults.setFault(fault, ttlMs);

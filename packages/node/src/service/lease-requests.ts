@@ -11,7 +11,7 @@ import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { EarlyRenewals } from "./early-renewals.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
-import type { ReadRequests, WhenWritable } from "./reads/read-requests.ts";
+import type { ReadRequests, ScheduleRead } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
 type Done = (result: ClientReply | Refusal) => void;
@@ -67,7 +67,7 @@ export class LeaseRequests {
     if (!this.#isScheduled) this.#scheduleBatch(0);
   }
 
-  timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenWritable?: WhenWritable): void {
+  timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenWritable?: ScheduleRead): void {
     const { requestId, leaseId, keysAfter } = request;
     this.#whenUpToDateOnLeader(done, whenWritable, () => {
       const { store, clusterClock } = this.#node;
@@ -97,7 +97,7 @@ export class LeaseRequests {
     });
   }
 
-  list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenWritable?: WhenWritable): void {
+  list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenWritable?: ScheduleRead): void {
     this.#whenUpToDateOnLeader(done, whenWritable, () => {
       const { store } = this.#node;
       const leases = store.leases().map(({ id }) => id);
@@ -108,7 +108,7 @@ export class LeaseRequests {
 
   #whenUpToDateOnLeader(
     done: Done,
-    whenWritable: WhenWritable | undefined,
+    whenWritable: ScheduleRead | undefined,
     read: () => void,
   ): void {
     const refusal = this.#checkCanServe();

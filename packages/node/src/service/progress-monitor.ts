@@ -5,7 +5,7 @@ import type { Handshakes } from "../membership/handshakes.ts";
 import type { Participation } from "../membership/participation.ts";
 import type { Replica } from "../membership/replica.ts";
 import type { RaftView } from "../raft/index.ts";
-import { BULK_CAPABILITY } from "../transport/inbound.ts";
+import { SNAPSHOT_CONNECTION_CAPABILITY } from "../transport/inbound.ts";
 import type { Disk } from "./disk/disk.ts";
 
 /**
@@ -150,7 +150,9 @@ export class ProgressMonitor implements DriverObserver {
     if (leaderId === null || driver.lastApplied < lastLogIndex) return false;
     const link = transport
       .inboundOf(leaderId)
-      .find(({ remoteHello }) => !remoteHello.capabilities.includes(BULK_CAPABILITY));
+      .find(
+        ({ remoteHello }) => !remoteHello.capabilities.includes(SNAPSHOT_CONNECTION_CAPABILITY),
+      );
     const atMs = link?.bulkProgress.atMs ?? 0;
     if (atMs <= this.#lastFragmentMs) return false;
     this.#lastFragmentMs = atMs;

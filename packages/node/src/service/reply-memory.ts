@@ -84,7 +84,7 @@ export class ReplyMemory {
     const memory = this.#memoryOf(allocation);
     // Cap the reservation: the estimate may be too high, and must not by itself get the request
     // refused as too large.
-    allocation.reservedBytes = Math.min(bytes, memory.largestBytes / 2);
+    allocation.reservedBytes = Math.min(bytes, memory.maxReservationBytes / 2);
     let resume: (() => void) | null = null;
     const onReserved = (memoryRefusal: Refusal | null): void => {
       if (memoryRefusal === null) serve(reply);
@@ -150,7 +150,7 @@ export class ReplyMemory {
    */
   #paceCommands(excessBytes: number): void {
     const { memoryBudget, driver } = this.#node;
-    const { usage, capacityBytes } = memoryBudget.users;
+    const { usage, capacityBytes } = memoryBudget.authenticatedPool;
     if (usage.replies < capacityBytes / 4 || excessBytes < EXCESS_BYTES_PER_PAUSE_MS) return;
     if (driver.live.role === "leader") {
       driver.delayApplying(excessBytes / EXCESS_BYTES_PER_PAUSE_MS);

@@ -22,7 +22,10 @@ export interface Caller {
   readonly via: string | null;
 }
 
-export type CallerMemory = Pick<Account, "reserve" | "tryCharge" | "release" | "largestBytes">;
+export type CallerMemory = Pick<
+  Account,
+  "reserve" | "tryCharge" | "release" | "maxReservationBytes"
+>;
 
 /**
  * What an API front end (native or etcd) passes to the service with every request. There is one
@@ -32,7 +35,7 @@ export interface RequestContext {
   /** The sender of the request that is being handled. */
   readonly caller: Caller;
   /** Whether the caller's writes may share a log entry, and so a log index, with other writes. */
-  readonly sharesEntries: boolean;
+  readonly mayShareLogEntries: boolean;
   /**
    * Whether a follower forwards the caller's requests to the leader, instead of replying
    * `notLeader`.

@@ -23,7 +23,7 @@ import { conflictRefusal, type RecoveryHandler } from "./recovery-handler.ts";
 import { QueryRequests } from "./reads/query-requests.ts";
 import { ReadPacer } from "./reads/read-pacer.ts";
 import { ReadRequests } from "./reads/read-requests.ts";
-import type { WhenWritable } from "./reads/read-requests.ts";
+import type { ScheduleRead } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 import { StoreQuota } from "./writes/store-quota.ts";
 import type { WriteRequest } from "./writes/write-requests.ts";
@@ -108,7 +108,7 @@ export class RequestRouter {
     Leases: (request, done, context) =>
       this.#leases.list(request, done, this.#createReadScheduler(request, done, context)),
     ExpireTimer: (request, done) => done(this.#node.debugRequests.expireTimer(request)),
-    AimFault: (request, done) => done(this.#node.debugRequests.aimFault(request)),
+    AimFault: (request, done) => done(this.#node.debugRequests.injectFault(request)),
     ReadLog: (request, done) => done(this.#node.debugRequests.readLog(request)),
     ReadTrace: (request, done) => done(this.#node.debugRequests.readTrace(request)),
     Measure: (request, done) => this.#node.debugRequests.measure(request, done),
@@ -286,7 +286,7 @@ export class RequestRouter {
    * Returns a function that delays a read until backpressure allows it. The read is then authorized
    * again, because permissions may have changed during the wait.
    */
-  #createReadScheduler(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
+  #createReadScheduler(request: UnaryRequest, done: Done, context: RequestContext): ScheduleRead {
     const { caller } = context;
     return (buildReply) =>
       this.#readPacer.whenReadable(request, context, () => {
@@ -342,12 +342,12 @@ export class RequestRouter {
   #propose(
     request: WriteRequest,
     reply: Reply,
-    { sharesEntries }: RequestContext,
+    { mayShareLogEntries }: RequestContext,
     { principal }: Caller,
   ): void {
     const refusal =
       this.#node.disk.writeRefusal() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
-    if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
+    if (refusal === null) this.#writes.write(request, reply, mayShareLogEntries, principal);
     else reply(errorReply(this.#node, request.requestId, refusal));
   }
 }

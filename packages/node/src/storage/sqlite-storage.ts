@@ -70,7 +70,7 @@ export class SqliteStorage implements Storage {
   readonly #batchValidator: BatchValidator;
   readonly #pendingWrites: PendingWrite[] = [];
   #lastTicket = 0;
-  #requiredLevel: number;
+  #requiredStoreLevel: number;
   #sizeBytes: number;
   #isFull = false;
   #shortage: Shortage | null = null;
@@ -93,7 +93,7 @@ export class SqliteStorage implements Storage {
     onFailure: (error: Error) => void,
   ) {
     this.identity = opened.identity;
-    this.#requiredLevel = opened.identity.formatVersion - FORMAT_FIRST_RELEASE + 1;
+    this.#requiredStoreLevel = opened.identity.formatVersion - FORMAT_FIRST_RELEASE + 1;
     this.#recovered = opened.recovered;
     this.warning = opened.warning;
     this.guard = opened.guard;
@@ -193,7 +193,7 @@ export class SqliteStorage implements Storage {
    * before it is durable.
    */
   get requiredLevel(): number {
-    return this.#requiredLevel;
+    return this.#requiredStoreLevel;
   }
 
   /**
@@ -201,8 +201,8 @@ export class SqliteStorage implements Storage {
    * They would skip commands in the log, and their state would diverge.
    */
   requireStoreLevel(level: number): void {
-    if (level <= this.#requiredLevel) return;
-    this.#requiredLevel = level;
+    if (level <= this.#requiredStoreLevel) return;
+    this.#requiredStoreLevel = level;
     const formatVersion = FORMAT_FIRST_RELEASE + level - 1;
     const ticket = this.#registerPendingWrite(() => undefined);
     this.#requests.send({ kind: "raiseFormat", formatVersion, ticket });

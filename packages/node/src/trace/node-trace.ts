@@ -106,7 +106,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** Called after an idle node has woken up, and recorded all the ticks that it slept through. */
-  afterIdleTicks(): void {
+  afterQuietTicks(): void {
     this.#writeTime(this.#options.wallMs());
     this.#ticks = 0;
   }
@@ -128,7 +128,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** Marks the current position as that of the last election. */
-  electionSeen(): void {
+  onElection(): void {
     this.#electionPosition = this.#endPosition;
     this.#pinnedElectionSegments = [];
   }

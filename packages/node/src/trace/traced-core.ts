@@ -31,12 +31,12 @@ export interface TraceSink {
   /** Called before each input that should get a timestamp accurate to the millisecond. */
   beforeInput?(): void;
   /** Called when the core has entered a new term, or has become the leader. */
-  electionSeen?(): void;
+  onElection?(): void;
   /**
    * Called after a batch of quiet ticks was recorded. Quiet ticks are those that an idle node
    * sleeps through, and passes to the core later.
    */
-  afterIdleTicks?(): void;
+  afterQuietTicks?(): void;
 }
 
 /**
@@ -77,7 +77,7 @@ export class TracedCore extends RaftCore {
     this.#isPassingQuietTicks = true;
     super.passQuietTicks(count);
     this.#isPassingQuietTicks = false;
-    this.#sink.afterIdleTicks?.();
+    this.#sink.afterQuietTicks?.();
   }
 
   override receive(from: NodeId, message: RaftMessage): void {
@@ -205,7 +205,7 @@ export class TracedCore extends RaftCore {
   recordState(): void {
     const { role, currentTerm } = this;
     if (role === this.#recordedRole && currentTerm === this.#recordedTerm) return;
-    if (role === "leader" || currentTerm !== this.#recordedTerm) this.#sink.electionSeen?.();
+    if (role === "leader" || currentTerm !== this.#recordedTerm) this.#sink.onElection?.();
     this.#recordedRole = role;
     this.#recordedTerm = currentTerm;
     this.#sink.cells.push("state", role, currentTerm, END);

@@ -48,7 +48,7 @@ export class DialRounds {
   }
 
   /** Resets the backoff, because the peer was seen alive. */
-  restart(): void {
+  resetBackoff(): void {
     this.#failedRounds = 0;
     this.#clearRound();
   }

@@ -3,7 +3,7 @@ import type { Connection } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 
 /** A peer lists this capability in its Hello (handshake message) if the connection is for snapshots. */
-export const BULK_CAPABILITY = "bulk";
+export const SNAPSHOT_CONNECTION_CAPABILITY = "bulk";
 
 /** The connections that peers dialed: per peer, one for messages and one for snapshots. */
 export class InboundConnections {
@@ -95,6 +95,8 @@ function destroyWithReason(connection: Connection, message: string): void {
 }
 
 function keyOf({ remoteHello }: Connection): string {
-  const isBulk = remoteHello.capabilities.includes(BULK_CAPABILITY);
-  return isBulk ? `${remoteHello.from} ${BULK_CAPABILITY}` : remoteHello.from;
+  const carriesSnapshots = remoteHello.capabilities.includes(SNAPSHOT_CONNECTION_CAPABILITY);
+  return carriesSnapshots
+    ? `${remoteHello.from} ${SNAPSHOT_CONNECTION_CAPABILITY}`
+    : remoteHello.from;
 }

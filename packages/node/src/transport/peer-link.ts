@@ -150,7 +150,7 @@ export class PeerLink {
   /** Ends the backoff and dials now, because the peer was seen alive. */
   skipBackoff(): void {
     if (this.#redialTimer === null) return;
-    this.#dialRounds.restart();
+    this.#dialRounds.resetBackoff();
     this.dialNow();
   }
 
@@ -323,7 +323,7 @@ export class PeerLink {
     oldConnection?.close();
     connection.lose(cutDirections());
     addressCandidates.markReached(connection.remoteAddress);
-    this.#dialRounds.restart();
+    this.#dialRounds.resetBackoff();
     this.#isLossUnresolved = false;
     this.#refusal = null;
     this.#reportedErrors.clear();

@@ -40,7 +40,7 @@ test("a large range delete is applied once and atomically, even if every node cr
   });
   const store = stores[0] ?? assert.fail();
   const { work } = store;
-  await scene.promises.repeat(() => {
+  await scene.promiseLoop.repeat(() => {
     scene.scheduler.runNext();
     return store.work < work + 20 * KEYS && store.revision === revision;
   });

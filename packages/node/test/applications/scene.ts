@@ -41,6 +41,6 @@ export class Scene extends Testbed {
 export function test(title: string, play: (scene: Scene) => Promise<void>): void {
   nodeTest(title, async () => {
     const scene = new Scene(new SeededRandom(title));
-    await runExclusively(scene.promises, () => play(scene));
+    await runExclusively(scene.promiseLoop, () => play(scene));
   });
 }

@@ -17,7 +17,7 @@ function budgetsOf({ servers }: Deployment): MemoryBudget[] {
 function fill(cluster: Deployment, host: string): () => void {
   const accounts = budgetsOf(cluster).map((budget) => {
     const account = budget.open({ kind: "user", name: `host ${host}` }, () => undefined);
-    const { capacityBytes, usage } = budget.users;
+    const { capacityBytes, usage } = budget.authenticatedPool;
     account.charge("pending", (capacityBytes * 15) / 16 - usage.total);
     return account;
   });
@@ -99,7 +99,7 @@ test("memory budget: one user's many watches do not stop another user from openi
   assert.ok(hog !== undefined && other !== undefined && budget !== undefined);
   for (let at = 0; at < 800; at++) hog.watch(`k${at}`).opened.catch(() => undefined);
   assert.ok(await scene.runUntil(() => (budget.refusals.get("watches") ?? 0) > 0, 1000));
-  assert.ok(budget.users.usage.watches <= budget.users.capacityBytes / 2);
+  assert.ok(budget.authenticatedPool.usage.watches <= budget.authenticatedPool.capacityBytes / 2);
   await scene.until(other.watch("k").opened, 1000);
   await scene.until(Promise.all([hog.close(), other.close()]));
   await untilFree(scene, cluster);
@@ -114,7 +114,7 @@ test("a watch resumes after the node drops it to free memory", async (scene) => 
   const watch = client.watch("k", { onDisconnect: ({ message }) => losses.push(message) });
   await scene.until(watch.opened);
   const idle = budget.open({ kind: "user", name: "host app" }, () => assert.fail("evicted"));
-  idle.charge("connections", 0.75 * budget.users.capacityBytes);
+  idle.charge("connections", 0.75 * budget.authenticatedPool.capacityBytes);
   const { revision } = await scene.until(client.put("k", "v"));
   assert.ok(await scene.runUntil(() => losses.length > 0, 10_000));
   assert.match(losses.join(), /memory budget/u);
@@ -132,7 +132,7 @@ test("when one host has filled a node's connection limit, Raft peers and other h
   );
   for (const hog of hogs) hog.watch("k").opened.catch(() => undefined);
   await scene.runFor(1000);
-  const held = full?.servingNode?.budget.users.users.get("host hog")?.accounts.size;
+  const held = full?.servingNode?.budget.authenticatedPool.users.get("host hog")?.accounts.size;
   assert.equal(held, SIM_CONNECTIONS_MAX);
   peer?.crash(true);
   peer?.start();

@@ -43,7 +43,7 @@ function wait(account: Account, use: MemoryUse, bytes: number) {
 test("a single user cannot exhaust the memory budget by opening many connections", () => {
   const { budget, open, fill, evicted } = setUp();
   fill("hog", "replies");
-  assert.ok(budget.usedBytes <= 0.76 * budget.users.capacityBytes);
+  assert.ok(budget.usedBytes <= 0.76 * budget.authenticatedPool.capacityBytes);
   assert.ok(open("other").hasRoom("requests", 2 * MIB));
   assert.deepEqual(evicted, []);
 });
@@ -132,10 +132,10 @@ test("the memory budget evicts a stalled connection, but not one that is merely 
 test("a request that can never fit in the memory budget is rejected immediately", () => {
   const { clock, open } = setUp();
   const account = open("app");
-  const huge = wait(account, "replies", account.largestBytes + 1);
+  const huge = wait(account, "replies", account.maxReservationBytes + 1);
   clock.pass(1);
   assert.equal(huge.outcome?.code, "tooLarge");
-  assert.ok(wait(account, "replies", account.largestBytes).reservation.isGranted);
+  assert.ok(wait(account, "replies", account.maxReservationBytes).reservation.isGranted);
 });
 
 test("an accepted write still counts against the memory budget after its client disconnects", () => {
@@ -147,7 +147,7 @@ test("an accepted write still counts against the memory budget after its client 
   account.release("replies", MIB);
   assert.equal(budget.usedBytes, MIB);
   account.release("pending", MIB);
-  assert.deepEqual([budget.usedBytes, budget.users.users.size], [0, 0]);
+  assert.deepEqual([budget.usedBytes, budget.authenticatedPool.users.size], [0, 0]);
 });
 
 test("under a random workload the memory budget is not exceeded, every waiter gets one reply, and nothing leaks", () => {
@@ -184,7 +184,10 @@ test("under a random workload the memory budget is not exceeded, every waiter ge
       else if (action === 15) account.changeOwner(owner());
       else if (action === 16) account.close();
       else clock.pass(random.below(700));
-      for (const { usage, capacityBytes } of [budget.users, budget.strangers]) {
+      for (const { usage, capacityBytes } of [
+        budget.authenticatedPool,
+        budget.unauthenticatedPool,
+      ]) {
         assert.ok(usage.total <= Math.max(capacityBytes, usage.pending), `seed ${seed}`);
       }
       assert.equal(
@@ -196,7 +199,11 @@ test("under a random workload the memory budget is not exceeded, every waiter ge
     for (const { replies, expected } of claims) assert.equal(replies, expected, `seed ${seed}`);
     for (const account of accounts) account.close();
     for (const { reservation } of claims) reservation.release();
-    const left = [budget.usedBytes, budget.users.users.size, budget.strangers.users.size];
+    const left = [
+      budget.usedBytes,
+      budget.authenticatedPool.users.size,
+      budget.unauthenticatedPool.users.size,
+    ];
     assert.deepEqual(left, [0, 0, 0], `seed ${seed}`);
   }
 });

@@ -7,8 +7,8 @@ import { simAddress } from "../../../sim/src/network/sim-fabric.ts";
 
 async function startSite(t: TestContext, size: number): Promise<CopiedDiskSite> {
   const site = new CopiedDiskSite(1, size);
-  site.testbed.promises.start();
-  t.after(() => site.testbed.promises.stop());
+  site.testbed.promiseLoop.start();
+  t.after(() => site.testbed.promiseLoop.stop());
   site.startAll();
   await site.initAndWait();
   await site.writeNewKeys(1);

@@ -68,7 +68,7 @@ function applyAll(
   const turns: number[] = [];
   do {
     const { work } = machine;
-    applier.applyTurn(turns.length === 0 ? entries : [], null);
+    applier.applyBatch(turns.length === 0 ? entries : [], null);
     turns.push(machine.work - work);
   } while (applier.hasBacklog);
   return turns;
@@ -152,7 +152,7 @@ test("RaftDriver: a slow follower's backlog of unapplied entries stays bounded",
 test("EntryApplier: installing a snapshot discards the backlog of unapplied entries", () => {
   const machine = new KvStateMachine();
   const applier = createApplier(machine);
-  applier.applyTurn(entriesOf([UPGRADE, ...loadCommands(), ...times(20, () => SCAN)]), null);
+  applier.applyBatch(entriesOf([UPGRADE, ...loadCommands(), ...times(20, () => SCAN)]), null);
   assert.ok(applier.hasBacklog);
   applier.supersededBySnapshot(100, null);
   assert.ok(!applier.hasBacklog);

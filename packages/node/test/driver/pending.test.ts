@@ -38,7 +38,7 @@ test("PendingProposals: a proposal resolves with its result when its entry is ap
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   propose("b", 5, 2);
-  pending.onCommandApplied({ index: 4, term: 2 }, "result", "n1");
+  pending.onEntryApplied({ index: 4, term: 2 }, "result", "n1");
   assert.deepEqual(
     [...outcomes],
     [["a", { kind: "applied", index: 4, term: 2, result: "result" }]],
@@ -51,8 +51,8 @@ test("PendingProposals: a proposal is dropped when an entry of another term is a
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   propose("b", 5, 2);
-  pending.onCommandApplied({ index: 4, term: 3 }, "of another", "n2");
-  pending.onNonCommandCommitted(5, "n2");
+  pending.onEntryApplied({ index: 4, term: 3 }, "of another", "n2");
+  pending.onOtherEntryCommitted(5, "n2");
   const dropped = { kind: "notApplied", code: "proposalDropped", leaderId: "n2" };
   assert.deepEqual(
     [...outcomes],
@@ -69,7 +69,7 @@ test("PendingProposals: after leadership is lost, an undecided proposal times ou
   propose("decided", 4, 2);
   propose("undecided", 5, 2);
   pending.noteLeadership(null, 100);
-  pending.onCommandApplied({ index: 4, term: 2 }, "result", "n2");
+  pending.onEntryApplied({ index: 4, term: 2 }, "result", "n2");
   pending.expire(100 + TIMEOUT_TICKS - 1, "n2");
   assert.deepEqual([...outcomes.keys()], ["decided"]);
   pending.expire(100 + TIMEOUT_TICKS, "n2");
@@ -135,16 +135,16 @@ test("PendingReads: a read is answered once its read index is both confirmed and
     });
   };
   for (const requestId of [1, 2, 3]) add(requestId);
-  reads.answer(9);
+  reads.resolveUpTo(9);
   assert.deepEqual(answered, [], "not confirmed yet");
   reads.confirm({ requestId: 1, readIndex: 12 });
   reads.confirm({ requestId: 2, readIndex: 10 });
-  reads.answer(11);
+  reads.resolveUpTo(11);
   assert.deepEqual(answered, ["2:11"]);
-  reads.answer(12);
+  reads.resolveUpTo(12);
   assert.deepEqual(answered, ["2:11", "1:12"]);
   reads.confirm({ requestId: 3, readIndex: 5 });
-  reads.answer(12);
+  reads.resolveUpTo(12);
   assert.deepEqual(answered, ["2:11", "1:12", "3:12"]);
 });
 

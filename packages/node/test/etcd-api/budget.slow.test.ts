@@ -72,7 +72,7 @@ async function openSession(
 }
 
 function usageOf(name: string): Usage | undefined {
-  return budget.users.users.get(name)?.usage;
+  return budget.authenticatedPool.users.get(name)?.usage;
 }
 
 function zipped(message: Buffer): Buffer {
@@ -181,7 +181,7 @@ budgetTest("etcd API: a cancelled call returns its memory to the user's budget",
   assert.ok(alice.watches > 200_000 && alice.waiters === 0 && alice.connections > 90_000);
   assert.ok(bob.waiters > 16_000 && bob.watches === 0);
   for (const call of [watch, lock, half, keepAlives]) call.destroy(new Error("cancelled"));
-  const { usage } = budget.users;
+  const { usage } = budget.authenticatedPool;
   await until("the calls' memory", () => usage.total === usage.connections, 5);
   assert.ok(bob.total < FLOW_CONTROL_WINDOWS.wideBytes + 4096 && !session.destroyed);
 });
@@ -196,7 +196,7 @@ budgetTest(
     rawCall(session, Put.path, { "grpc-encoding": "gzip" }).end(body);
     await until("the inflation", () => gunzip.mock.callCount() === 1, 5);
     session.destroy();
-    await until("the disconnect", () => budget.users.usage.connections === 0, 5);
+    await until("the disconnect", () => budget.authenticatedPool.usage.connections === 0, 5);
     assert.ok(budget.usedBytes > MIB);
     Reflect.apply(zlib.gunzip, zlib, gunzip.mock.calls[0]?.arguments ?? []);
     const next = await openSession(t, ADMIN);
@@ -246,7 +246,10 @@ budgetTest(
     const filler = budget.open({ kind: "privileged", name: "user alice" }, () => undefined);
     t.after(() => filler.close());
     t.after(() => filler.release("pending", filler.usage.pending));
-    filler.charge("pending", budget.users.capacityBytes - budget.users.usage.total - 2 * MIB);
+    filler.charge(
+      "pending",
+      budget.authenticatedPool.capacityBytes - budget.authenticatedPool.usage.total - 2 * MIB,
+    );
     const full = { code: Code.resourceExhausted, message: /memory budget of 48 MiB has no room/u };
     await assert.rejects(client.call("Put", { key }), full);
     await assert.rejects(client.call("Txn", { success: [{ requestPut: { key } }] }), full);
@@ -274,9 +277,9 @@ budgetTest(
     const requests = Buffer.concat(
       times(6000, () => Watch.request.frame({ createRequest: { key } })),
     );
-    const charged = t.mock.method(budget.users, "addUsage");
+    const charged = t.mock.method(budget.authenticatedPool, "addUsage");
     for (let count = 0; count < 16; count++) rawCall(session, Watch.path).write(requests);
-    const { usage, capacityBytes } = budget.strangers;
+    const { usage, capacityBytes } = budget.unauthenticatedPool;
     await until("unread refusals", () => usage.replies > MIB && usage.requests > MIB / 2, 5);
     await pinged(session);
     assert.ok(usage.total < capacityBytes / 2);
@@ -302,7 +305,7 @@ budgetTest(
     const headers = [0x83, 0x87, 1, 1, 0x78, 4, 9, ...Buffer.from("/v3/watch")];
     const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     socket.write(Buffer.concat([preface, frame(4, 0, 0), frame(1, 4, 1, ...headers)]));
-    await until("the call", () => budget.strangers.usage.watches > 0, 5);
+    await until("the call", () => budget.unauthenticatedPool.usage.watches > 0, 5);
     socket.write(Buffer.concat(times(20_000, () => frame(0, 0, 1, 0x20))));
     await closed;
   },
@@ -366,10 +369,13 @@ budgetTest(
     await until("the login", () => hashes.mock.callCount() === 1, 5);
     const unused = await openSession(t, ANONYMOUS);
     const goaway = once(unused, "goaway");
-    const [host = assert.fail()] = budget.strangers.users.values();
+    const [host = assert.fail()] = budget.unauthenticatedPool.users.values();
     const filler = budget.open(host.owner, () => undefined);
     t.after(() => filler.close());
-    filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
+    filler.charge(
+      "connections",
+      (5 / 8) * budget.unauthenticatedPool.capacityBytes - host.usage.connections,
+    );
     const admitOrEvictOthers = t.mock.method(LoginDeadlines.prototype, "admitOrEvictOthers");
     const displaces = async (): Promise<boolean> => {
       admitOrEvictOthers.mock.resetCalls();
@@ -398,7 +404,7 @@ budgetTest(
     const removed = t.mock.method(LoginDeadlines.prototype, "remove");
     const session = await openSession(t, ANONYMOUS);
     const connection = added.mock.calls[0]?.arguments[0] ?? assert.fail();
-    assert.ok(budget.strangers.usage.connections > 90_000);
+    assert.ok(budget.unauthenticatedPool.usage.connections > 90_000);
     assert.equal(await callStatus(session, "Put", Put.request.frame({ key }), token), "0");
     assert.ok(removed.mock.calls.some((call) => call.arguments[0] === connection));
     assert.ok((usageOf("user carol")?.connections ?? 0) > 90_000);

@@ -76,7 +76,10 @@ test("an enlarged HTTP/2 flow-control window counts against the memory budget un
 test("an enlarged HTTP/2 flow-control window shrinks when a reply needs the memory", () => {
   const { limits, account, sent } = recordingSessions().open();
   limits.noteLargeRequest(account);
-  assert.equal(account.reserve("replies", account.largestBytes, () => undefined).isGranted, true);
+  assert.equal(
+    account.reserve("replies", account.maxReservationBytes, () => undefined).isGranted,
+    true,
+  );
   assert.equal(sent.at(-1)?.initialWindowSize, FLOW_CONTROL_WINDOWS.narrowBytes);
 });
 

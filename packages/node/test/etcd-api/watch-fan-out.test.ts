@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeEventBatch } from "../../src/api/etcd/watch/event-parts.ts";
+import { encodeEventPart } from "../../src/api/etcd/watch/event-parts.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { WatchedStore } from "./watched-store.ts";
 
@@ -25,8 +25,8 @@ test("etcd watch: shared events are encoded once for gRPC, and once for JSON", (
   const store = new WatchedStore();
   store.put("a");
   const events = [store.machine.eventAt(store.machine.changes.end - 1, false)];
-  const [grpc, json] = [encodeEventBatch(events, "grpc"), encodeEventBatch(events, "json")];
-  assert.equal(encodeEventBatch(events, "grpc"), grpc);
-  assert.equal(encodeEventBatch(events, "json"), json);
+  const [grpc, json] = [encodeEventPart(events, "grpc"), encodeEventPart(events, "json")];
+  assert.equal(encodeEventPart(events, "grpc"), grpc);
+  assert.equal(encodeEventPart(events, "json"), json);
   assert.match(json.toString(), /^,\{"kv":\{"key":"YQ=="/u);
 });

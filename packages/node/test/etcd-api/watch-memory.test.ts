@@ -85,14 +85,14 @@ test("Watch: a client can cancel a watch that is waiting for memory", () => {
   writer.charge("pending", 6 * MIB);
   write();
   store.clock.pass(10_000);
-  assert.deepEqual([client.read(), store.budget.users.usage.replies], [[], 0]);
+  assert.deepEqual([client.read(), store.budget.authenticatedPool.usage.replies], [[], 0]);
   cancelled.cancel(0);
   assert.match(cancelled.lines().join(), /^0@\d+ canceled$/u);
-  assert.equal(store.budget.users.waitingCount, 1);
+  assert.equal(store.budget.authenticatedPool.waitingCount, 1);
   writer.close();
   writer.release("pending", 6 * MIB);
   assert.deepEqual(keysOf(client.read()), ALL);
-  assert.equal(store.budget.users.usage.replies, 0);
+  assert.equal(store.budget.authenticatedPool.usage.replies, 0);
 });
 
 test("Watch: only a watch with `fragment` set survives when one revision's events exceed the memory limit", () => {
@@ -103,7 +103,7 @@ test("Watch: only a watch with `fragment` set survives when one revision's event
   assert.deepEqual(keysOf(fragmented.read()), ALL);
   store.clock.pass(5000);
   assert.match(whole.lines().join(), /^0@\d+ canceled quorate: .* with fragment.* memory budget/u);
-  assert.equal(store.budget.users.usage.replies, 0);
+  assert.equal(store.budget.authenticatedPool.usage.replies, 0);
 });
 
 test("Watch memory: a stream that can get no memory ends with Unavailable, so that clients resume", () => {

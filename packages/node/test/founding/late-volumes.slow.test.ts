@@ -11,8 +11,8 @@ const LONG_MS = 3 * SIM_AUTO_REPLACE_MS;
 
 async function foundedWith(t: TestContext, size: number): Promise<SimSite> {
   const site = new SimSite(1, size);
-  site.testbed.promises.start();
-  t.after(() => site.testbed.promises.stop());
+  site.testbed.promiseLoop.start();
+  t.after(() => site.testbed.promiseLoop.stop());
   site.startAll();
   succeeded(await site.initAndWait());
   site.keepWriting();

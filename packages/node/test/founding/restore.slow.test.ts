@@ -94,7 +94,7 @@ test("restore: fails on a cluster that already has data, even data from another 
     assert.equal(failed(await site.initAndWait()).code, "hasData");
     assert.notEqual(await dayOf(site), "monday");
     await site.checkAcknowledgedWrites();
-    await site.testbed.promises.stop();
+    await site.testbed.promiseLoop.stop();
   }
 });
 
@@ -169,7 +169,7 @@ test("restore: two concurrent restores of the same backup both succeed", async (
     await site.until("both end", () => runs.filter(({ outcome }) => outcome !== null).length === 2);
     for (const { outcome } of runs) succeeded(outcome);
     assert.equal(await dayOf(site), "monday");
-    await site.testbed.promises.stop();
+    await site.testbed.promiseLoop.stop();
   }
 });
 

@@ -15,8 +15,8 @@ export interface ThreeHosts {
 /** Three simulated hosts with blank disks, not started yet. */
 export function threeHosts(t: TestContext, seed = 1): ThreeHosts {
   const site = new SimSite(seed, 3);
-  site.testbed.promises.start();
-  t.after(() => site.testbed.promises.stop());
+  site.testbed.promiseLoop.start();
+  t.after(() => site.testbed.promiseLoop.stop());
   const [n1, n2, n3] = site.hosts;
   assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
   return { site, n1, n2, n3 };

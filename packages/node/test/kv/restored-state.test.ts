@@ -58,7 +58,7 @@ test("after a restore from a backup, a key's history still shows when and by who
     revision: 1,
     firstTimed,
   });
-  state.stampTime(2000);
+  state.setWriteTime(2000);
   state.setWriteAuthor(new Rights(2, "ann", [], keyRightsOf([], [])));
   state.put(KEY, KEY, { revision: 1, sub: 0, lease: null });
   const { history } = restored(state);

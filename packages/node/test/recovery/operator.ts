@@ -18,7 +18,7 @@ export async function operate(
   script: (operator: Operator) => Promise<void>,
 ): Promise<void> {
   const site = new RecoveryHostGroup(1, size);
-  site.testbed.promises.start();
+  site.testbed.promiseLoop.start();
   try {
     for (const host of site.hosts) host.start();
     await site.testbed.runFor(100);
@@ -32,7 +32,7 @@ export async function operate(
     );
     assert.equal(await site.waitForOutcome(command), "ok");
   } finally {
-    await site.testbed.promises.stop();
+    await site.testbed.promiseLoop.stop();
   }
 }
 

@@ -26,7 +26,7 @@ async function budgetOf(
 /** Gives ann her whole share of connections, until the returned function is called. */
 function fillShare(budget: MemoryBudget, share = 5 / 8): () => void {
   const account = budget.open({ kind: "user", name: "user ann" }, assert.fail);
-  account.charge("connections", budget.users.capacityBytes * share);
+  account.charge("connections", budget.authenticatedPool.capacityBytes * share);
   return () => account.close();
 }
 
@@ -83,7 +83,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   await t.test(
     "a request counts against its user's memory limit while it waits for a permission check",
     async () => {
-      const { usage } = (await budgetOf(t, cluster, follower)).users;
+      const { usage } = (await budgetOf(t, cluster, follower)).authenticatedPool;
       const client = await cluster.connect(ann, follower);
       const { mock } = t.mock.method(AccessControl.prototype, "catchUp");
       const value = "x".repeat(500_000);

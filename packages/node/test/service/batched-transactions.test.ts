@@ -46,10 +46,10 @@ class Leader {
   }
 
   /** The replies to requests that arrive in one iteration. */
-  write(requests: readonly WriteRequest[], sharesEntries = true): ClientReply[] {
+  write(requests: readonly WriteRequest[], mayShareLogEntries = true): ClientReply[] {
     const replies: ClientReply[] = [];
     for (const [at, request] of requests.entries()) {
-      this.#writes.write(request, (reply) => (replies[at] = reply), sharesEntries);
+      this.#writes.write(request, (reply) => (replies[at] = reply), mayShareLogEntries);
     }
     for (const propose of this.#waiting.splice(0)) propose();
     return replies;

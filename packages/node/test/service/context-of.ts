@@ -1,7 +1,7 @@
 import type { RequestContext } from "../../src/service/request-context.ts";
 
 /** The request context of a caller that can always accept a reply. */
-export function contextOf({ sharesEntries = false } = {}): RequestContext {
+export function contextOf({ mayShareLogEntries = false } = {}): RequestContext {
   const caller = {
     name: "test",
     address: "127.0.0.1:1",
@@ -12,7 +12,7 @@ export function contextOf({ sharesEntries = false } = {}): RequestContext {
   };
   return {
     caller,
-    sharesEntries,
+    mayShareLogEntries,
     allowsForwarding: false,
     onHistoryUpdate: () => undefined,
     whenWritable: (_requestId, build) => build(),

@@ -38,7 +38,7 @@ class Leader {
   renew(leaseIds: readonly LeaseId[], principal: Principal = ADMIN): void {
     for (const leaseId of leaseIds) {
       const request = { type: "LeaseKeepAlive", requestId: 1, leaseId } as const;
-      this.node.send({ request, principal, sharesEntries: false }, (reply: ClientReply) => {
+      this.node.send({ request, principal, mayShareLogEntries: false }, (reply: ClientReply) => {
         const code = reply.type === "ErrorReply" ? reply.code : reply.type;
         this.replies.push(`${leaseId}: ${reply.type === "LeaseReply" ? reply.ttlMs : code}`);
       });

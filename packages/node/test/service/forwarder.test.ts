@@ -124,7 +124,7 @@ test("forwarder: a lease keep-alive overtakes large writes that are queued for t
     received.slice(0, 2).map(({ type }) => type),
     ["Put", "LeaseKeepAlive"],
   );
-  assert.ok(budget.users.usage.connections > 0);
+  assert.ok(budget.authenticatedPool.usage.connections > 0);
   cluster.leaderId = null;
   await network.run(500);
   assert.equal(budget.usedBytes, 0);
@@ -133,7 +133,7 @@ test("forwarder: a lease keep-alive overtakes large writes that are queued for t
 test("forwarder: at the node's memory limit, a write is refused and no connection is closed to make room", async () => {
   const { network, budget, received, results, forward } = await setUp();
   const account = budget.open({ kind: "user", name: "host 127.0.0.1" }, assert.fail);
-  account.charge("connections", budget.users.capacityBytes - 1024);
+  account.charge("connections", budget.authenticatedPool.capacityBytes - 1024);
   forward(put());
   await network.run(50);
   assert.deepEqual([results, received, budget.evictions], [["overloaded notApplied"], [], 0]);

@@ -111,7 +111,11 @@ for (const [later, code] of [
     ];
     const replies: ClientReply[] = [];
     for (const request of requests) {
-      router.handle(request, (reply) => replies.push(reply), contextOf({ sharesEntries: true }));
+      router.handle(
+        request,
+        (reply) => replies.push(reply),
+        contextOf({ mayShareLogEntries: true }),
+      );
     }
     assert.equal(replies.length, 0);
     state = later;

@@ -187,7 +187,7 @@ test("ReplyQueue: at the node's memory limit, replies are delayed and clients th
   }
   node.clock.pass(100);
   const unreadBytes = clients.reduce((sum, client) => sum + client.unreadBytes, 0);
-  assert.ok(unreadBytes < node.budget.users.capacityBytes, `${unreadBytes} bytes`);
+  assert.ok(unreadBytes < node.budget.authenticatedPool.capacityBytes, `${unreadBytes} bytes`);
   assert.ok(clients.every(({ isGivenUp }) => !isGivenUp));
   node.clock.pass(2500);
   const reader = new Client(node, "reader");

@@ -62,7 +62,7 @@ class Leader {
     session: SessionOperation | null = null,
   ): void {
     const request = { type: "Txn", requestId: 1, transaction, session } as const;
-    this.node.send({ request, principal: null, sharesEntries: false, address }, (reply) => {
+    this.node.send({ request, principal: null, mayShareLogEntries: false, address }, (reply) => {
       assert.ok(!this.replies.has(name));
       this.replies.set(name, reply);
     });

@@ -209,7 +209,7 @@ function deploy(
         try {
           commandLedger.recordExecution(execution);
         } catch (error) {
-          testbed.promises.fail(error);
+          testbed.promiseLoop.fail(error);
         }
       }),
   });

@@ -20,7 +20,7 @@ export class SimWriter {
   acknowledgedWriteCount = 0;
   readonly #lineages: () => readonly AppliedChanges[];
   #lastAcknowledged: AcknowledgedWrite | null = null;
-  #mayChangeLineage = false;
+  #isLineageChangeAllowed = false;
   #isActive = true;
 
   constructor(program: SimProgram, lineages: () => readonly AppliedChanges[]) {
@@ -51,7 +51,7 @@ export class SimWriter {
     if (!(result instanceof RequestError)) {
       this.#checkAcknowledgement(result.revision, `put ${key} ${value}`);
     } else if (result.code === "historyChanged") {
-      this.#mayChangeLineage = true;
+      this.#isLineageChangeAllowed = true;
       world.coverage.add("historyChangesReported");
     }
   }
@@ -74,7 +74,7 @@ export class SimWriter {
         () => `${name} has moved from the cluster ${previousWrite.cluster} to ${lineage.cluster}`,
       );
       requireInvariant(
-        this.#mayChangeLineage ||
+        this.#isLineageChangeAllowed ||
           lineage.changesAt(previousWrite.revision).includes(previousWrite.change),
         "One History",
         () =>
@@ -85,7 +85,7 @@ export class SimWriter {
     // Leaders write random ids, called epochs, to the log, and a client compares them to detect a
     // restore or rebuild. A write from before the first epoch leaves the client nothing to compare.
     // Its next write may then go to another lineage without an error (decision 0017).
-    this.#mayChangeLineage = revision <= lineage.firstEpochRevision;
+    this.#isLineageChangeAllowed = revision <= lineage.firstEpochRevision;
     this.acknowledgedWriteCount += 1;
   }
 }

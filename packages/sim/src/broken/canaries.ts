@@ -207,13 +207,13 @@ async function findFirstFailure(
   { createParts, usesStore = false, storage = "model" }: Canary,
   firstSeed: number,
 ): Promise<SimulationFailure | null> {
-  const without = DISPENSABLE.filter((one) => !usesStore || one !== "store");
+  const omittedFaultsAndActivities = DISPENSABLE.filter((one) => !usesStore || one !== "store");
   const sizes = usesStore
     ? { ...FAULT_FREE_RUN.sizes, ...STORE_BUG_RUN_SIZES }
     : FAULT_FREE_RUN.sizes;
   for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_CANARY; seed++) {
     const { failure } = await simulate(seed, {
-      overrides: { ...FAULT_FREE_RUN, without, sizes, storage },
+      overrides: { ...FAULT_FREE_RUN, without: omittedFaultsAndActivities, sizes, storage },
       parts: createParts(),
     });
     if (failure !== null) return failure;

@@ -39,7 +39,7 @@ const OBSERVATION_US = 300_000;
 export async function checkImpostorRejected(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
   if (streams === null) return;
-  await requireOrigin(cluster);
+  await waitForOrigin(cluster);
   const process = new SimProcess(scheduler, 1, () => undefined);
   const dialerIds = new Set<string>();
   const listener = await listen({
@@ -55,7 +55,7 @@ export async function checkImpostorRejected(cluster: SimCluster): Promise<void> 
       return {
         onMessage: (message) => {
           // Clients try every address in the membership. They get no reply.
-          if (role === "peer") cluster.promises.fail(admissionViolation(connection, message));
+          if (role === "peer") cluster.promiseLoop.fail(admissionViolation(connection, message));
         },
         onBatchEnd: () => undefined,
         onClose: () => undefined,
@@ -94,7 +94,7 @@ function isImpostorStillAPeer(cluster: SimCluster): boolean {
  * Waits for the cluster to commit its origin: the unique id that tells its data from another
  * cluster's. The wait must succeed, because every member supports origins and is reachable.
  */
-async function requireOrigin(cluster: SimCluster): Promise<void> {
+async function waitForOrigin(cluster: SimCluster): Promise<void> {
   const hasOrigin = (): boolean => (cluster.leader()?.view()?.origin ?? null) !== null;
   requireInvariant(
     await cluster.runUntil(hasOrigin, WAIT_LIMIT_US),

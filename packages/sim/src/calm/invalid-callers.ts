@@ -77,7 +77,7 @@ export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
     const probes = node === null ? Promise.resolve() : prober.probe(node, node === leader);
     probes.then(
       () => pendingMembers.delete(id),
-      (error: unknown) => cluster.promises.fail(error),
+      (error: unknown) => cluster.promiseLoop.fail(error),
     );
   }
   requireInvariant(

@@ -202,7 +202,7 @@ class BulkTransferChecker {
     payload: { readonly client: number; readonly leader: number },
     runTransfer: () => Promise<unknown>,
   ): Promise<void> {
-    const { scheduler, trace, promises } = this.#cluster;
+    const { scheduler, trace, promiseLoop } = this.#cluster;
     const { links } = this.#streams;
     const senders = [
       { host: CLIENT_HOST, bytes: payload.client },
@@ -213,7 +213,7 @@ class BulkTransferChecker {
     let isDone = false;
     runTransfer().then(
       () => (isDone = true),
-      (error: unknown) => promises.fail(error),
+      (error: unknown) => promiseLoop.fail(error),
     );
     const isDoneAndReplicated = (): boolean => {
       this.#requireSameLeader(stepName);

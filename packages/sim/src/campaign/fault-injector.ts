@@ -43,7 +43,7 @@ export class FaultInjector {
       ["transfer", () => this.#transferLeadership()],
       ["earlyTimeout", () => this.#someNodes().forEach((node) => node.forceTimeout())],
     ];
-    const machineActions: readonly (readonly [Fault, () => void])[] = [
+    const diskAndClockActions: readonly (readonly [Fault, () => void])[] = [
       ["diskFull", () => this.#fillDisks()],
       ["diskStall", () => this.#stallDisk(this.#leaderOrAny())],
       ["syncFailure", () => this.#failSync(this.#leaderOrAny())],
@@ -56,7 +56,7 @@ export class FaultInjector {
     const enabledActions = (candidates: typeof actions): readonly (() => void)[] =>
       candidates.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
     this.#processAndNetworkFaults = enabledActions(actions);
-    this.#diskAndClockFaults = enabledActions(machineActions);
+    this.#diskAndClockFaults = enabledActions(diskAndClockActions);
   }
 
   start(): void {

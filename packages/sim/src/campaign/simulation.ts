@@ -103,7 +103,7 @@ export async function simulate(
     return collectResult(
       seed,
       testbed,
-      await runExclusively(testbed.promises, () => catchFailure(testbed.trace, runScenario)),
+      await runExclusively(testbed.promiseLoop, () => catchFailure(testbed.trace, runScenario)),
     );
   }
   const cluster = new SimCluster({ plan, random, parts: options.parts ?? {}, onEvent });
@@ -111,11 +111,11 @@ export async function simulate(
     catchFailure(cluster.trace, async () => {
       await runDefaultScenario(cluster, plan, random, options.parts?.createClient);
       // Surface any unhandled rejections from the last events.
-      if (cluster.streams !== null) await cluster.promises.throwIfRejected();
+      if (cluster.streams !== null) await cluster.promiseLoop.throwIfRejected();
     });
   const failure = await (cluster.streams === null
     ? runCatchingFailure()
-    : runExclusively(cluster.promises, runCatchingFailure));
+    : runExclusively(cluster.promiseLoop, runCatchingFailure));
   const result = collectResult(seed, cluster, failure);
   // `result` was collected above, so events caused by the disposal cannot change it.
   cluster.dispose();
@@ -327,8 +327,8 @@ function startLockUsers(
   random: SeededRandom,
 ): readonly SimLockUser[] {
   if (random.chance(0.5)) return [];
-  const { scheduler, promises, trace, coverage } = cluster;
-  const world = { scheduler, streams, promises, trace, coverage };
+  const { scheduler, promiseLoop, trace, coverage } = cluster;
+  const world = { scheduler, streams, promiseLoop, trace, coverage };
   const endpoints = plan.configuration.voters.map(simAddress);
   return ["l1", "l2"].map((name) => {
     const program = new SimProgram(name, world, random.fork(name), { endpoints });

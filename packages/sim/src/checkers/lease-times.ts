@@ -13,7 +13,7 @@ const SLACK_MS = 50;
  * When a leader first used a given timestamp in a command: the simulator's true time, and the
  * leader's term.
  */
-interface Stamp {
+interface TimestampUse {
   readonly atUs: number;
   readonly term: Term;
 }
@@ -32,7 +32,7 @@ export class LeaseTimeChecker {
    * each command as a timestamp. This map gives the true time and term at which each timestamp was
    * first used.
    */
-  readonly #stamps = new Map<number, Stamp>();
+  readonly #firstUseByTimestamp = new Map<number, TimestampUse>();
 
   constructor(coverage: Coverage, nowUs: () => number, clockRateMax: number | null) {
     this.#coverage = coverage;
@@ -41,14 +41,14 @@ export class LeaseTimeChecker {
   }
 
   /** Records that a leader is using `clusterTimeMs` as a command's timestamp. */
-  recordStamp(clusterTimeMs: number, term: Term): void {
-    if (this.#stamps.has(clusterTimeMs)) return;
-    this.#stamps.set(clusterTimeMs, { atUs: this.#nowUs(), term });
+  recordTimestamp(clusterTimeMs: number, term: Term): void {
+    if (this.#firstUseByTimestamp.has(clusterTimeMs)) return;
+    this.#firstUseByTimestamp.set(clusterTimeMs, { atUs: this.#nowUs(), term });
   }
 
   /** Checks that a lease, just expired by the leader of `term`, lasted its full TTL. */
   checkExpiry(lease: ModelLease, term: Term): void {
-    const start = this.#stamps.get(lease.endsAtMs - lease.ttlMs);
+    const start = this.#firstUseByTimestamp.get(lease.endsAtMs - lease.ttlMs);
     this.#coverage.add("leasesEnded");
     if (start === undefined || this.#clockRateMax === null) return;
     if (start.term !== term) this.#coverage.add("leasesEndedByOtherLeaders");
@@ -62,7 +62,7 @@ export class LeaseTimeChecker {
 
   /** Whether the lease's TTL has passed in true time. */
   isExpired({ endsAtMs, ttlMs }: ModelLease): boolean {
-    const start = this.#stamps.get(endsAtMs - ttlMs);
+    const start = this.#firstUseByTimestamp.get(endsAtMs - ttlMs);
     return start !== undefined && this.#nowUs() > start.atUs + ttlMs * 1000;
   }
 }

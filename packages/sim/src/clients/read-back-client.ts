@@ -111,7 +111,7 @@ function createClientLibraryReader(
         .get(key, { endpoint: simAddress(node.id), timeoutMs: TIMEOUT_MS })
         .then(({ found, appliedIndex }) => onReply(appliedIndex, found?.value ?? null))
         .catch((error: unknown) => {
-          if (!(error instanceof RequestError)) cluster.promises.fail(error);
+          if (!(error instanceof RequestError)) cluster.promiseLoop.fail(error);
         });
     });
   };

@@ -90,7 +90,7 @@ export class SimLibraryClient {
 
   start(): void {
     this.process.deliver(() => {
-      this.#runRequestLoop().catch((error: unknown) => this.#cluster.promises.fail(error));
+      this.#runRequestLoop().catch((error: unknown) => this.#cluster.promiseLoop.fail(error));
     });
   }
 
@@ -112,11 +112,11 @@ export class SimLibraryClient {
   /** Blocks traffic between this client and the given nodes until the returned function is called. */
   blockTraffic(
     streams: SimStreams,
-    from: readonly SimNode[],
+    blockedNodes: readonly SimNode[],
     direction: "requests" | "answers" | "both",
   ): () => void {
     const { trace } = this.#cluster;
-    const nodes = from.map(({ id }) => id);
+    const nodes = blockedNodes.map(({ id }) => id);
     trace.record("cut", this.name, `${direction} ${nodes.join(" ")}`);
     for (const id of nodes) {
       if (direction !== "answers") streams.block(this.name, id);

@@ -89,7 +89,7 @@ export class SimLibraryWatcher {
     process.deliver(() => {
       for (const checker of this.#checkers) {
         this.#runWatch(client, checker).catch((error: unknown) =>
-          this.#cluster.promises.fail(error),
+          this.#cluster.promiseLoop.fail(error),
         );
       }
     });

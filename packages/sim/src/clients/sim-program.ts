@@ -12,7 +12,7 @@ import type { SimStreams } from "../network/sim-streams.ts";
 export interface ProgramContext {
   readonly scheduler: SimScheduler;
   readonly streams: SimStreams;
-  readonly promises: PromiseLoop;
+  readonly promiseLoop: PromiseLoop;
   readonly trace: Trace;
   readonly coverage: Coverage;
 }
@@ -52,7 +52,7 @@ export class SimProgram {
 
   /** Runs `work` in this process. If it rejects, the simulation fails. */
   run(work: () => Promise<unknown>): void {
-    const failSimulation = (error: unknown): void => this.world.promises.fail(error);
+    const failSimulation = (error: unknown): void => this.world.promiseLoop.fail(error);
     this.process.deliver(() => void work().catch(failSimulation));
   }
 

@@ -58,7 +58,7 @@ export async function simulateCopies(
     members.length === 3 && random.chance(0.35) ? "revertUnseen" : "revert",
   ];
   if (faults.includes("revert") && seed % 4 !== 2) faults.push("drill");
-  return await runExclusively(testbed.promises, async () => {
+  return await runExclusively(testbed.promiseLoop, async () => {
     site.startAll();
     await site.initAndWait();
     for (const fault of faults) {

@@ -60,7 +60,7 @@ export class SimIdentity {
   }
 
   /** Records the identity of a peer's process. The record is durable immediately. */
-  rememberPeer(id: NodeId, start: PeerBoot): void {
-    this.#peers.set(id, start);
+  rememberPeer(id: NodeId, peerBoot: PeerBoot): void {
+    this.#peers.set(id, peerBoot);
   }
 }

@@ -82,9 +82,9 @@ export class SimCall extends EndSignal implements Call {
     this.onEnd(connection.onEnd(() => this.end()));
   }
 
-  noteWaiting(): void {}
+  noteWaitingForLock(): void {}
 
-  sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
+  sendReplyPart(bytes: Buffer, isLast: boolean, onSent: () => void): void {
     this.#responseSlices.push(Buffer.from(bytes));
     this.#isResponseComplete = isLast;
     this.connection.node.process.soon(onSent);

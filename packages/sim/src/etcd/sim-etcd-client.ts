@@ -105,7 +105,7 @@ export class SimEtcdClient {
     if (this.#target === null) return;
     const { frontEnd, connection } = this.#target;
     const { process } = frontEnd.node;
-    const { promises } = this.#context.testbed;
+    const { promiseLoop } = this.#context.testbed;
     const random = this.#random;
     const timeoutMs = mayTimeOutOrCancel ? random.pick([null, null, 20, 300, 2000]) : null;
     const cancelAfterMs = mayTimeOutOrCancel && random.chance(0.1) ? random.exponential(50) : null;
@@ -117,7 +117,7 @@ export class SimEtcdClient {
         const error = await action(checked);
         done?.(error);
       });
-      served.catch((error: unknown) => promises.fail(error));
+      served.catch((error: unknown) => promiseLoop.fail(error));
     });
   }
 

@@ -53,7 +53,7 @@ export async function simulateFounding(
   const competingRestores = restoresBackups
     ? new CompetingRestores(site, faults.neverWipedHost)
     : null;
-  return await runExclusively(testbed.promises, async () => {
+  return await runExclusively(testbed.promiseLoop, async () => {
     site.startAll();
     site.keepWriting();
     faults.start();

@@ -119,7 +119,7 @@ export abstract class HostGroup {
     run: (caller: Pick<InitOptions, "stack" | "dialer" | "hello">) => Promise<Result>,
     ExpectedError?: new (...args: never[]) => Failure,
   ): SimCommand<Result | Failure> {
-    const { scheduler, streams, trace, promises } = this.testbed;
+    const { scheduler, streams, trace, promiseLoop } = this.testbed;
     const process = new SimProcess(scheduler, 1, () => undefined);
     const stack = new SimStack(streams, machine, process);
     const kill = (): void => {
@@ -134,7 +134,7 @@ export abstract class HostGroup {
         trace.record("command ends", machine, "ok");
       } catch (error) {
         if (ExpectedError !== undefined && error instanceof ExpectedError) command.outcome = error;
-        else promises.fail(error);
+        else promiseLoop.fail(error);
         trace.record("command ends", machine, String(error));
       }
     };

@@ -40,7 +40,7 @@ export async function simulateLateVolumes(
   const site = new SimSite(seed, CLUSTER_SIZES[seed % CLUSTER_SIZES.length] ?? 3, onEvent, parts);
   const faults = new VolumeFaults(site);
   const { testbed } = site;
-  return await runExclusively(testbed.promises, async () => {
+  return await runExclusively(testbed.promiseLoop, async () => {
     site.startAll();
     const outcome = await site.initAndWait();
     requireInvariant(!(outcome instanceof InitError), "Liveness", () => "init fails");

@@ -86,9 +86,9 @@ export class SimSite extends HostGroup {
   }
 
   /** Requests a membership change once, and ignores the result. */
-  changeMembers(changeMembers: MembersChange): void {
+  changeMembers(change: MembersChange): void {
     const { program } = this;
-    program.run(() => resultOrError(program.client.changeMembers(changeMembers)));
+    program.run(() => resultOrError(program.client.changeMembers(change)));
   }
 
   /**

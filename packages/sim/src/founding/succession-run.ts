@@ -57,7 +57,7 @@ export async function simulateSuccession(
   options: SuccessionOptions = {},
 ): Promise<SuccessionReport> {
   const run = new SuccessionRun(seed, options);
-  await runExclusively(run.testbed.promises, () => run.run());
+  await runExclusively(run.testbed.promiseLoop, () => run.run());
   return run.report;
 }
 

@@ -171,7 +171,7 @@ export async function simulateDiskFault(
   parts: NodeParts = {},
 ): Promise<void> {
   const testbed = new Testbed(new SeededRandom(`${fault} ${seed}`), null, parts);
-  await runExclusively(testbed.promises, async () => {
+  await runExclusively(testbed.promiseLoop, async () => {
     const harness = new DiskFaultHarness(testbed);
     harness.cluster.start();
     await harness.requireHealthy();

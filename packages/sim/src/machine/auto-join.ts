@@ -104,14 +104,14 @@ export class AutoJoin {
     const { clock, log } = this.#createContext();
     sealedData.waitForSync = stage.waitForSync;
     const wallMs = (): number => Math.round(clock.nowMs());
-    const copyWriter = new RecoveryBackupWriter({
+    const backupWriter = new RecoveryBackupWriter({
       sealedData,
       application: null,
       clock,
       log,
       wallMs,
     });
-    return new SealedNode({ sealedData, copyWriter, log, onUnsealed: () => this.#restart() });
+    return new SealedNode({ sealedData, backupWriter, log, onUnsealed: () => this.#restart() });
   }
 
   /**

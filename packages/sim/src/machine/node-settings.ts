@@ -57,7 +57,7 @@ export interface NodeParts {
 /** What all nodes of a simulation share. */
 export interface SimWorld {
   readonly scheduler: SimScheduler;
-  readonly promises: PromiseLoop;
+  readonly promiseLoop: PromiseLoop;
   readonly random: SeededRandom;
   readonly componentOverrides: NodeParts;
   /** Byte streams; null if the run sends whole messages over `network`. */

@@ -71,7 +71,7 @@ export class SimCluster implements SimWorld {
    * `network` instead.
    */
   readonly streams: SimStreams | null;
-  readonly promises: PromiseLoop = new PromiseLoop();
+  readonly promiseLoop: PromiseLoop = new PromiseLoop();
   readonly random: SeededRandom;
   readonly componentOverrides: NodeParts;
   readonly #nodes: SimNode[] = [];
@@ -311,7 +311,7 @@ export class SimCluster implements SimWorld {
       return !interval.isOver;
     };
     if (this.streams === null) while (step());
-    else await this.promises.repeat(step);
+    else await this.promiseLoop.repeat(step);
   }
 
   #createNode(nodeId: NodeId, configuration: Configuration): SimNode {

@@ -227,7 +227,7 @@ export class SimNode {
   /** Starts a process. If the volume is blank, the node first waits to create or join a cluster. */
   start(): void {
     if (this.isRunning || this.#isDataLost || this.volume.isSuperseded) return;
-    const { trace, streams, promises } = this.#world;
+    const { trace, streams, promiseLoop } = this.#world;
     if (this.volume.member !== null && !this.#hasValidSnapshot()) {
       trace.record("refused", this.host, "its snapshot is damaged");
       this.#markLost();
@@ -247,7 +247,7 @@ export class SimNode {
       await autoJoin.runUntilMember();
       if (boot.isAlive()) this.#startMember(boot);
     };
-    boot.process.after(0, () => void run().catch((error) => promises.fail(error)));
+    boot.process.after(0, () => void run().catch((error) => promiseLoop.fail(error)));
   }
 
   /**
@@ -377,7 +377,10 @@ export class SimNode {
       this.#proposers.get(running) ??
       new SimProposer(running, (clusterTimeMs) => {
         checkTimestamp(this.id, clusterTimeMs, running.stateMachine.clusterTimeMs);
-        this.#world.leaseTimeChecker?.recordStamp(clusterTimeMs, running.driver.view().currentTerm);
+        this.#world.leaseTimeChecker?.recordTimestamp(
+          clusterTimeMs,
+          running.driver.view().currentTerm,
+        );
       });
     this.#proposers.set(running, proposer);
     return proposer;

@@ -16,7 +16,7 @@ const CHECK_INTERVAL_MS = 20;
 export class Testbed implements SimWorld {
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly coverage: Coverage = new Coverage();
-  readonly promises: PromiseLoop = new PromiseLoop();
+  readonly promiseLoop: PromiseLoop = new PromiseLoop();
   readonly trace: Trace;
   readonly streams: SimStreams;
   readonly random: SeededRandom;
@@ -29,9 +29,9 @@ export class Testbed implements SimWorld {
   constructor(
     random: SeededRandom,
     onEvent: ((line: string) => void) | null = null,
-    parts: NodeParts = {},
+    componentOverrides: NodeParts = {},
   ) {
-    this.componentOverrides = parts;
+    this.componentOverrides = componentOverrides;
     this.random = random;
     this.trace = new Trace(this.scheduler, onEvent);
     this.streams = new SimStreams(this.scheduler, random.fork("streams"), this, HEALTHY_STREAMS);
@@ -59,7 +59,7 @@ export class Testbed implements SimWorld {
     this.after(durationMs, () => {
       interval.isOver = true;
     });
-    await this.promises.repeat(() => {
+    await this.promiseLoop.repeat(() => {
       this.scheduler.runNext();
       return !interval.isOver;
     });

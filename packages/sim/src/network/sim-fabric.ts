@@ -7,7 +7,10 @@ import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
-import { ClusterClock, newestStampMs } from "@quorate/node/internal/service/writes/cluster-clock";
+import {
+  ClusterClock,
+  newestCommandTimeMs,
+} from "@quorate/node/internal/service/writes/cluster-clock";
 import { Housekeeper } from "@quorate/node/internal/maintenance/housekeeper";
 import { WatchHub } from "@quorate/node/internal/service/watch/watch-hub";
 import type { Random } from "@quorate/node/internal/ports/random";
@@ -113,7 +116,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
   const clusterClock = new ClusterClock(
     () => clock.nowMs(),
     stateMachine,
-    () => newestStampMs(driver),
+    () => newestCommandTimeMs(driver),
   );
   const watches = new WatchHub(stateMachine, clock);
   const driver: RaftDriver<KvResult> = new RaftDriver<KvResult>({

@@ -6,7 +6,7 @@ export const KEYS: readonly string[] = ["a", "b", "c", "d", "e"];
  * Sample keys for checking ranges: each of `KEYS`, and a key just after it (`a`, `a~`, `b`, `b~`,
  * …). The model treats a range as permitted if every sample key in the range is permitted.
  */
-const PROBE_KEYS = KEYS.flatMap((key) => [key, `${key}~`]);
+const SAMPLE_KEYS = KEYS.flatMap((key) => [key, `${key}~`]);
 
 /** A key range. An empty `to` selects the single key `from`. A `to` of "\0" means no upper bound. */
 export interface KeySpan {
@@ -98,7 +98,7 @@ export class AccessModel {
     const roles = roleGrants.filter(({ user }) => user === principal.name).map((one) => one.role);
     if (roles.includes("root")) return true;
     const hasPermission = (type: PermissionType, requested: KeySpan): boolean =>
-      PROBE_KEYS.filter((key) => contains(requested, key)).every((key) =>
+      SAMPLE_KEYS.filter((key) => contains(requested, key)).every((key) =>
         permissions.some(
           (one) => roles.includes(one.role) && one.type.includes(type) && contains(one, key),
         ),

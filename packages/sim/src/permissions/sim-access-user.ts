@@ -71,7 +71,7 @@ export class SimAccessUser {
       sender: this.program.name,
       principal: this.principal,
       requiredAccess,
-      sentInPeriod: sentInPeriod,
+      sentInPeriod,
     };
   }
 

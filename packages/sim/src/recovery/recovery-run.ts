@@ -47,26 +47,26 @@ export async function simulateRecovery(
   onEvent: ((line: string) => void) | null = null,
   parts: NodeParts = {},
 ): Promise<RecoveryReport> {
-  const site = new RecoveryHostGroup(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent, parts);
-  const { testbed, checks } = site;
+  const hostGroup = new RecoveryHostGroup(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent, parts);
+  const { testbed, checks } = hostGroup;
   const random = testbed.random.fork("faults");
-  return await runExclusively(testbed.promises, async () => {
-    await site.initialize();
+  return await runExclusively(testbed.promiseLoop, async () => {
+    await hostGroup.initialize();
     const latencyMeanUs = random.pick([150, 3000, 15_000]);
     testbed.streams.faults = { ...HEALTHY_STREAMS, latencyMeanUs };
-    for (const intervalMs of [40, 90]) site.addWriter(intervalMs);
-    const survivors = await loseMajority(site, random);
-    const faults = new RecoveryFaults(site, survivors, random, seed % 3 === 0);
+    for (const intervalMs of [40, 90]) hostGroup.addWriter(intervalMs);
+    const survivors = await loseMajority(hostGroup, random);
+    const faults = new RecoveryFaults(hostGroup, survivors, random, seed % 3 === 0);
     await testbed.runFor(1000);
-    await testbed.runUntil(() => site.leaders().length > 0, FAULT_PHASE_MAX_MS);
+    await testbed.runUntil(() => hostGroup.leaders().length > 0, FAULT_PHASE_MAX_MS);
     await testbed.runFor(random.pick([500, 3000]));
     faults.stop();
-    site.isWriting = false;
-    const leader = await finishRecovery(site);
+    hostGroup.isWriting = false;
+    const leader = await finishRecovery(hostGroup);
     const keys = [...checks.expectedKeys(originOf(leader))];
-    await site.requireKeys(site.createProgram([leader]), keys);
+    await hostGroup.requireKeys(hostGroup.createProgram([leader]), keys);
     const isOldLineage = !checks.isRecovered(originOf(leader));
-    await replaceStaleHosts(site, leader);
+    await replaceStaleHosts(hostGroup, leader);
     const { keptTails, unequalLogs } = checks;
     return {
       digest: testbed.trace.digest(),
@@ -83,8 +83,11 @@ export async function simulateRecovery(
  * Crashes a majority, and returns the survivors. Their logs differ: some lag, and a deposed leader
  * has uncommitted entries.
  */
-async function loseMajority(site: RecoveryHostGroup, random: SeededRandom): Promise<SimNode[]> {
-  const { testbed, hosts } = site;
+async function loseMajority(
+  hostGroup: RecoveryHostGroup,
+  random: SeededRandom,
+): Promise<SimNode[]> {
+  const { testbed, hosts } = hostGroup;
   const lost = [...hosts];
   const survivorCount = hosts.length - majorityOf(hosts.length);
   const survivors = Array.from({ length: survivorCount }, () =>
@@ -93,7 +96,7 @@ async function loseMajority(site: RecoveryHostGroup, random: SeededRandom): Prom
   await testbed.runFor(random.between(300, 1500));
   const heals: (() => void)[] = [];
   for (const host of survivors.filter(() => random.chance(0.4))) {
-    heals.push(site.partition(host));
+    heals.push(hostGroup.partition(host));
     await testbed.runFor(random.pick([20, 300, 2000]));
   }
   // Usually kill only the processes, and leave the machines on. A powered-off machine cannot refuse
@@ -112,29 +115,29 @@ async function loseMajority(site: RecoveryHostGroup, random: SeededRandom): Prom
  */
 class RecoveryFaults {
   readonly counts = { aimedCrashes: 0, killedCommands: 0, cancelled: 0 };
-  readonly #site: RecoveryHostGroup;
+  readonly #hostGroup: RecoveryHostGroup;
   readonly #survivors: readonly SimNode[];
   readonly #random: SeededRandom;
   readonly #killCallbacks: (() => void)[] = [];
   readonly #phase: FaultPhase;
 
   constructor(
-    site: RecoveryHostGroup,
+    hostGroup: RecoveryHostGroup,
     survivors: readonly SimNode[],
     random: SeededRandom,
     restartsLostMembers: boolean,
   ) {
-    this.#site = site;
+    this.#hostGroup = hostGroup;
     this.#survivors = survivors;
     this.#random = random;
-    this.#phase = new FaultPhase(site.testbed, this.#random);
+    this.#phase = new FaultPhase(hostGroup.testbed, this.#random);
     const crashChance = random.pick([0.2, 0.4, 0.6]);
     let writesUntilLostMembersRestart = restartsLostMembers
       ? random.between(1, 4 * survivors.length)
       : Infinity;
-    site.onNonMemberWrite = (host) => {
+    hostGroup.onNonMemberWrite = (host) => {
       writesUntilLostMembersRestart -= 1;
-      if (writesUntilLostMembersRestart === 0) this.#phase.after(0, () => site.startAll());
+      if (writesUntilLostMembersRestart === 0) this.#phase.after(0, () => hostGroup.startAll());
       if (!this.#phase.isActive || !random.chance(crashChance)) return;
       this.counts.aimedCrashes += 1;
       const target = random.chance(0.7) ? host : random.pick(survivors);
@@ -152,22 +155,22 @@ class RecoveryFaults {
   #crash(host: SimNode): void {
     host.crash(this.#random.chance(0.7));
     const downMs = this.#random.pick([1, 200, 4000]) * this.#random.unit();
-    this.#site.testbed.after(downMs, () => host.start());
+    this.#hostGroup.testbed.after(downMs, () => host.start());
   }
 
   #runCommand(): void {
-    const [site, random] = [this.#site, this.#random];
+    const [hostGroup, random] = [this.#hostGroup, this.#random];
     if (random.chance(0.25)) {
-      const cancel = site.launchCommand(async (target) => {
+      const cancel = hostGroup.launchCommand(async (target) => {
         this.counts.cancelled += (await cancelRecovery(target)).length;
       });
       this.#killCallbacks.push(cancel.kill);
       return;
     }
-    const command = site.recover(random.below(500), () => {
-      const stepMs = 1 + site.testbed.streams.faults.latencyMeanUs / 1000;
+    const command = hostGroup.recover(random.below(500), () => {
+      const stepMs = 1 + hostGroup.testbed.streams.faults.latencyMeanUs / 1000;
       const delayMs = random.unit() * random.pick([1200, 60 * stepMs]);
-      if (random.chance(0.7)) site.testbed.after(delayMs, disruptCommand);
+      if (random.chance(0.7)) hostGroup.testbed.after(delayMs, disruptCommand);
     });
     const disruptCommand = (): void => {
       if (!this.#phase.isActive || command.outcome !== null) return;
@@ -179,40 +182,45 @@ class RecoveryFaults {
       // Delay this command's messages to one survivor by seconds, so that other commands overtake
       // it.
       const { machine } = random.pick(this.#survivors).settings;
-      site.testbed.after(random.below(3000), site.testbed.partition(command.machine, [machine]));
+      hostGroup.testbed.after(
+        random.below(3000),
+        hostGroup.testbed.partition(command.machine, [machine]),
+      );
     };
     this.#killCallbacks.push(command.kill);
   }
 }
 
 /** With every survivor up, following the instructions of `quorate recover` must result in a leader. */
-async function finishRecovery(site: RecoveryHostGroup): Promise<SimNode> {
-  await site.testbed.runFor(3000);
-  const outcome = site.leaders().length > 0 ? "ok" : await site.waitForOutcome(site.recover());
+async function finishRecovery(hostGroup: RecoveryHostGroup): Promise<SimNode> {
+  await hostGroup.testbed.runFor(3000);
+  const outcome =
+    hostGroup.leaders().length > 0 ? "ok" : await hostGroup.waitForOutcome(hostGroup.recover());
   if (outcome !== "ok" && outcome.code === "sealedQuorum") {
-    await site.waitForOutcome(site.launchCommand(cancelRecovery));
+    await hostGroup.waitForOutcome(hostGroup.launchCommand(cancelRecovery));
   } else if (outcome !== "ok") {
     requireInvariant(outcome.code === "quorum", "Liveness", () =>
       [`recover fails: ${outcome.message}`, ...outcome.why].join("\n"),
     );
   }
-  await site.until("a node leads", () => site.leaders().length > 0);
-  return site.leaders().reduce((a) => a).host;
+  await hostGroup.until("a node leads", () => hostGroup.leaders().length > 0);
+  return hostGroup.leaders().reduce((a) => a).host;
 }
 
 /**
  * Wipes every host whose data is not from the leader's cluster. Each must then rejoin
  * automatically.
  */
-async function replaceStaleHosts(site: RecoveryHostGroup, leader: SimNode): Promise<void> {
-  const staleHosts = site.hosts.filter((host) => originOf(host) !== originOf(leader));
+async function replaceStaleHosts(hostGroup: RecoveryHostGroup, leader: SimNode): Promise<void> {
+  const staleHosts = hostGroup.hosts.filter((host) => originOf(host) !== originOf(leader));
   for (const host of staleHosts) host.swapDisk();
   for (const host of staleHosts) host.start();
-  await site.until("every host is a voter", () =>
-    site
+  await hostGroup.until("every host is a voter", () =>
+    hostGroup
       .leaders()
       .some(
-        ({ status }) => status.members.filter(({ voter }) => voter).length === site.hosts.length,
+        ({ status }) =>
+          status.members.filter(({ voter }) => voter).length === hostGroup.hosts.length,
       ),
   );
 }

@@ -1,5 +1,5 @@
 import type { WireMessage } from "../protocol/wire-message.ts";
-import type { FrameAdmission } from "./flow/admitted-frames.ts";
+import type { FrameAdmission } from "./flow/admission-reader.ts";
 import type { ConnectionError } from "./connection-error.ts";
 
 /**

@@ -6,7 +6,7 @@ import type { Identity } from "../protocol/identity.ts";
 import { FRAME_BODY_MAX_BYTES } from "../protocol/limits.ts";
 import type { Ping, Pong } from "../protocol/ping.ts";
 import type { WireMessage } from "../protocol/wire-message.ts";
-import { AdmittedFrames } from "./flow/admitted-frames.ts";
+import { AdmissionReader } from "./flow/admission-reader.ts";
 import type { ConnectionHandlers } from "./connection-handlers.ts";
 import { ConnectionError } from "./connection-error.ts";
 import type { FramedSocket } from "./framed-socket.ts";
@@ -370,7 +370,7 @@ export class Connection {
     this.#handlers = handlers;
     if (handlers.admission !== undefined) {
       const isOpen = (): boolean => this.isOpen;
-      this.#socket.admissionReader = new AdmittedFrames(
+      this.#socket.admissionReader = new AdmissionReader(
         handlers.admission,
         { isOpen, onBody: (body) => this.#receive(body) },
         { isOpen, onBody: (body) => this.#dispatch(decodeBody(body), body.length, handlers) },

@@ -1,11 +1,11 @@
 import { DecodeError, FrameError } from "../protocol/errors.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import { FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../protocol/limits.ts";
-import type { AdmittedFrames } from "./flow/admitted-frames.ts";
+import type { AdmissionReader } from "./flow/admission-reader.ts";
 import { BusyPoll } from "./flow/busy-poll.ts";
 import { ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
-import { OutgoingFrames, ownedFrame } from "./flow/outgoing-frames.ts";
+import { OutgoingFrames, copyIfView } from "./flow/outgoing-frames.ts";
 
 /** Default limit of a connection's send queue: two frames of the maximum size. */
 export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
@@ -69,7 +69,7 @@ export class FramedSocket {
    * processed. If set, it receives all input from the next read on, and `handlers.onBody` is not
    * called.
    */
-  admissionReader: AdmittedFrames | null = null;
+  admissionReader: AdmissionReader | null = null;
   readonly #socket: ByteStream;
   readonly #stack: NetworkStack;
   readonly #decoder: FrameDecoder = new FrameDecoder(HELLO_BODY_MAX_BYTES);
@@ -249,7 +249,7 @@ export class FramedSocket {
     const startsCoalescing = !this.#isCoalescing && this.#pendingWrites >= PENDING_WRITES_MAX;
     if (startsCoalescing) this.#isCoalescing = true;
     return this.#socket.write(
-      ownedFrame(chunk),
+      copyIfView(chunk),
       startsCoalescing ? this.#endCoalescing : undefined,
     );
   }

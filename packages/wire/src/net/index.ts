@@ -1,5 +1,5 @@
 export { type Address, formatAddress, parseAddress } from "./address.ts";
-export { type FrameAdmission, SMALL_BODY_BYTES } from "./flow/admitted-frames.ts";
+export { type FrameAdmission, SMALL_BODY_BYTES } from "./flow/admission-reader.ts";
 export {
   CONNECTION_ERROR_KINDS,
   ConnectionError,

@@ -35,9 +35,9 @@ export function inferErrorFields(
  * command.
  */
 export function needsOperatorField(textField: string): t.Optional<boolean> {
-  return t.decodedBy(t.optional(t.boolean), (value, _, earlier) => {
+  return t.decodedBy(t.optional(t.boolean), (value, _, earlierFields) => {
     if (typeof value === "boolean") return value;
-    return String(earlier[textField]).includes("quorate member ") ? true : undefined;
+    return String(earlierFields[textField]).includes("quorate member ") ? true : undefined;
   });
 }
 

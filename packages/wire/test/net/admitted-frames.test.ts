@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AdmittedFrames, SMALL_BODY_BYTES } from "../../src/net/flow/admitted-frames.ts";
+import { AdmissionReader, SMALL_BODY_BYTES } from "../../src/net/flow/admission-reader.ts";
 import { decodeBody, encodeFrame } from "../../src/protocol/codec/index.ts";
 import { FrameDecoder } from "../../src/protocol/frame.ts";
 import { SeededRandom } from "../../src/random/index.ts";
@@ -30,7 +30,7 @@ function fragmentsOf(frame: Uint8Array, random: SeededRandom): Uint8Array[] {
   ]);
 }
 
-test("AdmittedFrames: handles requests in arrival order, regardless of how the input is split", () => {
+test("AdmissionReader: handles requests in arrival order, regardless of how the input is split", () => {
   for (let seed = 0; seed < 100; seed++) {
     const random = new SeededRandom(`frames ${seed}`);
     const frames = Array.from({ length: 12 }, (_, at) =>
@@ -56,7 +56,7 @@ test("AdmittedFrames: handles requests in arrival order, regardless of how the i
       return verdict;
     };
     const admission = { isReady: () => random.chance(0.7), admit, onProgress() {} };
-    const reader: AdmittedFrames = new AdmittedFrames(admission, sink, sink);
+    const reader: AdmissionReader = new AdmissionReader(admission, sink, sink);
     const stream = frames.flatMap((frame) =>
       random.chance(0.5) ? frame : fragmentsOf(frame, random),
     );
@@ -69,10 +69,10 @@ test("AdmittedFrames: handles requests in arrival order, regardless of how the i
   }
 });
 
-test("AdmittedFrames: the body of a discarded request is not buffered, even if it arrives in fragments", () => {
+test("AdmissionReader: the body of a discarded request is not buffered, even if it arrives in fragments", () => {
   const random = new SeededRandom("skipped");
   const sink = { isOpen: () => true, onBody() {} };
-  const reader = new AdmittedFrames(
+  const reader = new AdmissionReader(
     { isReady: () => true, admit: () => "skip", onProgress() {} },
     sink,
     sink,

@@ -34,8 +34,8 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
   let divergedLineage: { readonly origin: OriginId; readonly fork: number } | null = null;
   for (let isStartup = true; ; isStartup = false) {
     const [firstReply, origin] = await waitForOrigin(ports, isStartup, signal);
-    const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
-    const lastStoredFork = await retry(ports, { what: "open the archive", signal, isFinal }, () =>
+    const isFatal = (error: Error): boolean => isTargetFailure(error, "denied");
+    const lastStoredFork = await retry(ports, { what: "open the archive", signal, isFatal }, () =>
       lastForkNumber(ports.target, firstReply.clusterId, origin),
     );
     const fork: number = Math.max(
@@ -44,7 +44,7 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
     );
     const lastReply = await writeLineage(
       ports,
-      { firstReply: firstReply, name: lineageName(origin, fork) },
+      { firstReply, name: lineageName(origin, fork) },
       signals,
     );
     rejectEmbeddedApplication(lastReply);
@@ -62,11 +62,11 @@ function waitForOrigin(
   isStartup: boolean,
   signal: AbortSignal,
 ): Promise<[ReadEntriesReply, OriginId]> {
-  const isFinal = (error: Error): boolean =>
+  const isFatal = (error: Error): boolean =>
     isStartup && error instanceof RequestError && FATAL_AT_STARTUP.has(error.code);
   return retry(
     ports,
-    { what: "read from the cluster", signal, pauseMaxMs: 500, isFinal },
+    { what: "read from the cluster", signal, pauseMaxMs: 500, isFatal },
     async () => {
       const reply = await ports.source.read(null, signal);
       rejectEmbeddedApplication(reply);

@@ -192,10 +192,10 @@ export class FullBackups {
       }
       const name = fullName(this.#folder, header);
       // If the local file is gone, stop retrying the upload: the caller's retry takes a new backup.
-      const isFinal = (error: Error): boolean => isTargetFailure(error, "missing");
+      const isFatal = (error: Error): boolean => isTargetFailure(error, "missing");
       await retry(
         this.#ports,
-        { what: "store a full backup", signal, pauseMaxMs: 10_000, isFinal },
+        { what: "store a full backup", signal, pauseMaxMs: 10_000, isFatal },
         async () => {
           await claim.renewIfNeeded(reply.applied);
           await target.upload(name, file);

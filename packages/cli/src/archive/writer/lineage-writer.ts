@@ -49,7 +49,7 @@ export async function writeLineage(
   const folder = `${firstReply.clusterId}/${name}`;
   const signal = signals.stop;
   const isPermanentFailure = (error: Error): boolean => isTargetFailure(error, "denied");
-  const retryOptions = { what: "open the archive", signal, isFinal: isPermanentFailure };
+  const retryOptions = { what: "open the archive", signal, isFatal: isPermanentFailure };
   const reclaimSpace = (writerState: WriterState): Promise<void> =>
     deleteExpiredParts(
       ports,
@@ -79,7 +79,7 @@ export async function writeLineage(
           name,
           folder,
           claim,
-          resumed: resumption,
+          resumption,
         };
         return await archiveClaimedLineage(ports, claimedLineage, { ...signals, stop });
       },
@@ -93,12 +93,12 @@ export async function writeLineage(
 
 async function archiveClaimedLineage(
   ports: ArchiverPorts,
-  claimedLineage: Lineage & { folder: string; claim: WriterClaim; resumed: Resumption },
+  claimedLineage: Lineage & { folder: string; claim: WriterClaim; resumption: Resumption },
   { stop, abandon }: StopSignals,
 ): Promise<ReadEntriesReply> {
   const { clock, log, progress, target, retentionMs } = ports;
   const { firstReply, name, folder, claim } = claimedLineage;
-  const { listing, head, resumeFrom } = claimedLineage.resumed;
+  const { listing, head, resumeFrom } = claimedLineage.resumption;
   const fullBackups = new FullBackups(ports, folder, listing, firstReply.timeMs);
   if (resumeFrom === null) fullBackups.recordGapThrough(firstReply.applied.index);
   const readStart = resumeFrom ?? { position: firstReply.applied, followsGap: true };

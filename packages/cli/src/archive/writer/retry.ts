@@ -14,7 +14,7 @@ interface RetryOptions {
   readonly signal: AbortSignal;
   readonly pauseMaxMs?: number;
   /** Returns true for an error that must be thrown instead of retried. */
-  readonly isFinal?: (error: Error) => boolean;
+  readonly isFatal?: (error: Error) => boolean;
 }
 
 /**
@@ -25,7 +25,7 @@ interface RetryOptions {
  */
 export async function retry<T>(
   { clock, log, progress }: ArchiverPorts,
-  { what, signal, pauseMaxMs = 2000, isFinal }: RetryOptions,
+  { what, signal, pauseMaxMs = 2000, isFatal }: RetryOptions,
   attempt: () => Promise<T>,
 ): Promise<T> {
   const beganMs = clock.nowMs();
@@ -39,7 +39,7 @@ export async function retry<T>(
       return result;
     } catch (error) {
       signal.throwIfAborted();
-      if (!isRetryable(error) || isFinal?.(error) === true) throw error;
+      if (!isRetryable(error) || isFatal?.(error) === true) throw error;
       progress.failures += 1;
       if (error instanceof TargetError) progress.suspectedLosses += 1;
       if (clock.nowMs() - warnedAtMs >= WARN_EVERY_MS) {

@@ -63,9 +63,9 @@ export class SegmentWriter {
    * after the group's first log index.
    */
   #currentGroup = {
-    name: 0 as LogIndex,
-    segments: GROUP_SEGMENTS,
-    stamps: null as StampRange | null,
+    firstIndex: 0 as LogIndex,
+    segmentCount: GROUP_SEGMENTS,
+    timestampRange: null as StampRange | null,
   };
   #lastSegmentAtMs = -Infinity;
   #lastHeadWrite = { atMs: -Infinity, isRestorable: false };
@@ -197,19 +197,19 @@ export class SegmentWriter {
   ): Promise<void> {
     const entries = batches.flatMap((batch) => batch.entries);
     const firstIndex = header.index - entries.length + 1;
-    if (batches[0]?.followsGap === true || this.#currentGroup.segments >= GROUP_SEGMENTS) {
-      this.#currentGroup = { name: firstIndex, segments: 0, stamps: null };
+    if (batches[0]?.followsGap === true || this.#currentGroup.segmentCount >= GROUP_SEGMENTS) {
+      this.#currentGroup = { firstIndex, segmentCount: 0, timestampRange: null };
     }
-    this.#currentGroup.segments += 1;
+    this.#currentGroup.segmentCount += 1;
     this.#lastSegmentAtMs = this.#ports.clock.nowMs();
-    const name = segmentName(this.#context.folder, this.#currentGroup.name, {
+    const name = segmentName(this.#context.folder, this.#currentGroup.firstIndex, {
       ...header,
       firstIndex,
     });
     const groupStamps = batches
       .map(({ stamps }) => stamps)
-      .reduce(joinStamps, this.#currentGroup.stamps);
-    this.#currentGroup.stamps = groupStamps;
+      .reduce(joinStamps, this.#currentGroup.timestampRange);
+    this.#currentGroup.timestampRange = groupStamps;
     const bytes = encodeSegment(
       groupStamps === null ? header : { ...header, groupStamps },
       entries,

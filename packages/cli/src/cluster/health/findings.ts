@@ -85,13 +85,13 @@ const CAUSE_RANKS = {
 const CONNECT_GRACE_MS = 3000;
 
 /** Everything that keeps the cluster from being healthy: its faults, and then warnings. */
-export function unhealthyReasons(facts: UnassessedReport): string[] {
-  const snapshotFailures = memberNodes(facts).flatMap(snapshotFailure);
+export function unhealthyReasons(report: UnassessedReport): string[] {
+  const snapshotFailures = memberNodes(report).flatMap(snapshotFailure);
   return [
-    ...findFaults(facts),
+    ...findFaults(report),
     ...snapshotFailures,
-    ...storeQuotaWarning(facts),
-    ...diskSpaceAdvice(facts),
+    ...storeQuotaWarning(report),
+    ...diskSpaceAdvice(report),
   ];
 }
 
@@ -99,19 +99,19 @@ export function unhealthyReasons(facts: UnassessedReport): string[] {
  * The problems that make restarting a node unsafe. Warnings are left out, because they must not
  * block maintenance.
  */
-export function findFaults(facts: UnassessedReport): string[] {
-  return collectFindings(facts).flatMap(({ reasons = [] }) => reasons);
+export function findFaults(report: UnassessedReport): string[] {
+  return collectFindings(report).flatMap(({ reasons = [] }) => reasons);
 }
 
 /**
  * The problems that endanger the quorum, in the order to show them. Missing nodes are listed early
  * if a majority is missing, and otherwise after the causes that are quicker to fix.
  */
-export function findQuorumRisks(facts: UnassessedReport): Cause[] {
-  const replyingIds = statusesIn(facts).map(({ nodeId }) => nodeId);
-  const isMajorityMissing = tolerableFailures(votingGroups(facts.members), replyingIds) < 0;
+export function findQuorumRisks(report: UnassessedReport): Cause[] {
+  const replyingIds = statusesIn(report).map(({ nodeId }) => nodeId);
+  const isMajorityMissing = tolerableFailures(votingGroups(report.members), replyingIds) < 0;
   const ranks = isMajorityMissing ? { ...CAUSE_RANKS, nodesDown: 1, startFailed: 1 } : CAUSE_RANKS;
-  const causes = collectFindings(facts).flatMap(({ cause }) => cause ?? []);
+  const causes = collectFindings(report).flatMap(({ cause }) => cause ?? []);
   return causes.toSorted((a, b) => ranks[a.code] - ranks[b.code]);
 }
 
@@ -120,32 +120,32 @@ export function statusesIn({ nodes }: UnassessedReport): NodeStatus[] {
 }
 
 /** All findings, in the order in which `quorate status` lists them. */
-function collectFindings(facts: UnassessedReport): Finding[] {
-  const members = memberNodes(facts);
+function collectFindings(report: UnassessedReport): Finding[] {
+  const members = memberNodes(report);
   // A non-member's problems do not make the cluster unhealthy, so its `reasons` are dropped. The
   // exception is a former member that is still running, and could serve outdated data to clients.
   // `runningFormerMembers` reports that case.
   const perNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
-    facts.nodes.flatMap((node) =>
+    report.nodes.flatMap((node) =>
       [find(node)]
         .flat()
         .map((finding) => (members.includes(node) ? finding : { ...finding, reasons: [] })),
     );
   return [
-    wrongCluster(facts),
-    ...runningFormerMembers(facts),
-    ...missingNodes(members, facts),
-    ...lateVolumeCauses(facts).map((cause) => ({ reasons: [cause.text], cause })),
+    wrongCluster(report),
+    ...runningFormerMembers(report),
+    ...missingNodes(members, report),
+    ...lateVolumeCauses(report).map((cause) => ({ reasons: [cause.text], cause })),
     ...perNode(findNodeProblem),
-    ...stuckDisks(facts),
-    ...statusesIn(facts).map(replayFinding),
-    { reasons: [...notFollowing(members, facts), ...wrongAddresses(members, facts)] },
-    ...brokenLinks(facts),
-    ...cutLinks(facts),
+    ...stuckDisks(report),
+    ...statusesIn(report).map(replayFinding),
+    { reasons: [...notFollowing(members, report), ...wrongAddresses(members, report)] },
+    ...brokenLinks(report),
+    ...cutLinks(report),
     degradedLinks(members),
     ...perNode(injectedFaults),
-    { reasons: stateMismatches(members, facts) },
-    lostQuorum(facts),
+    { reasons: stateMismatches(members, report) },
+    lostQuorum(report),
   ];
 }
 
@@ -243,8 +243,8 @@ function findNodeProblem(node: NodeReport): Finding {
  * Reports full or stalled disks, grouping nodes with the same problem into one cause. It reads the
  * statuses rather than `health`, so it also covers a node whose health is `refused`.
  */
-function stuckDisks(facts: UnassessedReport): Finding[] {
-  const stuck = statusesIn(facts).filter(
+function stuckDisks(report: UnassessedReport): Finding[] {
+  const stuck = statusesIn(report).filter(
     ({ storageState, storageLoss = null }) => storageState !== "ok" && storageLoss === null,
   );
   const byProblem = Map.groupBy(
@@ -257,9 +257,9 @@ function stuckDisks(facts: UnassessedReport): Finding[] {
       aimedFaults.some(({ kind }) => kind === "disk"),
     );
     const dataDirectories = nodes.map(({ dataDirectory }) => dataDirectory).join(", ");
-    const reports = facts.nodes.filter(({ id }) => nodes.some(({ nodeId }) => nodeId === id));
+    const reports = report.nodes.filter(({ id }) => nodes.some(({ nodeId }) => nodeId === id));
     const diskAdvice = isFull
-      ? `free disk space for ${dataDirectories}${shrinkAdvice(reports, facts)}`
+      ? `free disk space for ${dataDirectories}${shrinkAdvice(reports, report)}`
       : `check the disk of ${dataDirectories}`;
     const text = `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${problem}. A vote or an entry counts only once it is stored`;
     const remedy = isInjected ? "quorate heal" : `${diskAdvice}; the nodes resume automatically`;
@@ -347,8 +347,8 @@ function isCut({ cuts }: UnassessedReport, from: NodeId, to: NodeId): boolean {
  * Reports missing connections between running nodes. Only connections between working voters affect
  * health.
  */
-function brokenLinks(facts: UnassessedReport): Finding[] {
-  const fullyStarted = statusesIn(facts)
+function brokenLinks(report: UnassessedReport): Finding[] {
+  const fullyStarted = statusesIn(report)
     .filter(({ uptimeMs, exclusion = null }) => uptimeMs > CONNECT_GRACE_MS && exclusion === null)
     .filter((status) => describeReplay(status) === null);
   const causes = fullyStarted.map(({ nodeId, peers }): Finding => {
@@ -356,12 +356,12 @@ function brokenLinks(facts: UnassessedReport): Finding[] {
       .filter(({ connected, refusal }) => !connected && refusal === null)
       .map(({ id }) => id)
       .filter((id) => fullyStarted.some((other) => other.nodeId === id))
-      .filter((id) => !isCut(facts, id, nodeId) && !isCut(facts, nodeId, id));
+      .filter((id) => !isCut(report, id, nodeId) && !isCut(report, nodeId, id));
     const text = `${nodeId} has no connection to ${disconnected.join(", ")}, which this command can reach`;
     const remedy = "check firewalls, and the addresses in quorate member list";
     return disconnected.length === 0 ? {} : { cause: { code: "noConnection", text, remedy } };
   });
-  const reasons = facts.brokenLinks.map(({ from, to }) => `${from} has no connection to ${to}`);
+  const reasons = report.brokenLinks.map(({ from, to }) => `${from} has no connection to ${to}`);
   return [{ reasons }, ...causes];
 }
 
@@ -369,8 +369,8 @@ function brokenLinks(facts: UnassessedReport): Finding[] {
  * Reports links that injected faults have cut. The reason reads `Partitioned: {n1} | {n2 n3}` if
  * the cuts split the cluster, and otherwise `Cut links: n1-n3`.
  */
-function cutLinks(facts: UnassessedReport): Finding[] {
-  const { cuts, nodes, members, votersOnLargestSide, quorum } = facts;
+function cutLinks(report: UnassessedReport): Finding[] {
+  const { cuts, nodes, members, votersOnLargestSide, quorum } = report;
   if (cuts.length === 0) return [];
   const describeCutsAmong = (
     among: readonly { id: NodeId }[],
@@ -387,7 +387,7 @@ function cutLinks(facts: UnassessedReport): Finding[] {
   const findings: Finding[] = [
     { reasons: [describeCutsAmong(membersOrReplying, "Partitioned", "Cut links")] },
   ];
-  const oneWay = cuts.filter(({ from, to }) => !isCut(facts, to, from));
+  const oneWay = cuts.filter(({ from, to }) => !isCut(report, to, from));
   for (const [from, links] of Map.groupBy(oneWay, (cut) => cut.from)) {
     const text = `a one-way partition: messages from ${from} do not reach ${links.map(({ to }) => to).join(", ")}; elections and replication need both directions`;
     findings.push({ cause: { code: "oneWayCut", text, remedy } });
@@ -441,7 +441,7 @@ function injectedFaults(node: NodeReport): Finding[] {
  * Reports members whose state hashes differ. Replacing a member deletes its data, so that is
  * advised only if a majority of all members agree on a different state.
  */
-function stateMismatches(nodes: readonly NodeReport[], facts: UnassessedReport): string[] {
+function stateMismatches(nodes: readonly NodeReport[], report: UnassessedReport): string[] {
   const reasons = findStateDivergences(nodes).map((sides) => {
     const majority = sides.find((side) => side.length > nodes.length / 2);
     if (majority === undefined) {
@@ -450,7 +450,7 @@ function stateMismatches(nodes: readonly NodeReport[], facts: UnassessedReport):
     }
     const divergedNodes = sides.filter((side) => side !== majority).flat();
     const mismatchText = `the state of ${formatNodeNames(divergedNodes)} differs from the majority's`;
-    if (facts.isQuorumLost || facts.mixedClusters !== undefined) return mismatchText;
+    if (report.isQuorumLost || report.mixedClusters !== undefined) return mismatchText;
     const hashVersionHint = divergedNodes.some(
       (node) => typeof statusOf(node)?.applicationHash === "string",
     )
@@ -478,11 +478,13 @@ function snapshotFailure(node: NodeReport): string[] {
   return [`${node.id} keeps its log, because ${failure}: see ${runbook}`];
 }
 
-function diskSpaceAdvice(facts: UnassessedReport): string[] {
-  const fullDiskNodes = facts.nodes.filter(
+function diskSpaceAdvice(report: UnassessedReport): string[] {
+  const fullDiskNodes = report.nodes.filter(
     (node) => node.health === "disk full" && !hasInjectedFaults(node),
   );
-  return fullDiskNodes.length === 0 ? [] : [`Free disk space${shrinkAdvice(fullDiskNodes, facts)}`];
+  return fullDiskNodes.length === 0
+    ? []
+    : [`Free disk space${shrinkAdvice(fullDiskNodes, report)}`];
 }
 
 /**
@@ -490,9 +492,9 @@ function diskSpaceAdvice(facts: UnassessedReport): string[] {
  * quorum to commit. They only make the next snapshot smaller, so they do not help a node that
  * cannot even append to its log.
  */
-function shrinkAdvice(fullDiskNodes: readonly NodeReport[], facts: UnassessedReport): string {
-  const leader = leaderStatus(facts);
-  if (leader === null || !hasCommitQuorum(facts) || !fullDiskNodes.some(lacksOnlySnapshotSpace)) {
+function shrinkAdvice(fullDiskNodes: readonly NodeReport[], report: UnassessedReport): string {
+  const leader = leaderStatus(report);
+  if (leader === null || !hasCommitQuorum(report) || !fullDiskNodes.some(lacksOnlySnapshotSpace)) {
     return "";
   }
   const { revision, compactRevision = 0, historyBytes } = leader;

@@ -26,7 +26,7 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
     clusters.slice(1).flatMap((group) => group.map(({ node }) => node)),
   );
   const clusterId = clusters[0]?.[0]?.status.clusterId;
-  const markedNodes = markSupersededNodes(
+  const markedNodes = markReplacedNodes(
     observations.map((node) =>
       otherClusterNodes.has(node) ? markAsOtherCluster(node, clusterId) : node,
     ),
@@ -119,7 +119,7 @@ function markAsOtherCluster(
  * Nodes with a replaced id must not count, even if they are the majority and have a leader and a
  * higher term.
  */
-function markSupersededNodes(nodes: readonly NodeObservation[]): NodeObservation[] {
+function markReplacedNodes(nodes: readonly NodeObservation[]): NodeObservation[] {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
   const replacedOriginIds = new Set(statuses.flatMap(({ replaces = [] }) => replaces));
   const isReplaced = ({ origin }: NodeStatus): boolean => replacedOriginIds.has(origin ?? "");

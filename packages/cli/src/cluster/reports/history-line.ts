@@ -71,7 +71,7 @@ export function historyFields(report: ClusterReport): JsonValue {
   const { oldestRevision, oldestRevisionAtMs, bytes, shortenedBy } = extent;
   return {
     oldestRevision: jsonCount(oldestRevision),
-    oldestRevisionAtMs: oldestRevisionAtMs,
+    oldestRevisionAtMs,
     bytes: jsonCount(bytes),
     shortenedBy,
   };

@@ -146,12 +146,12 @@ async function runWithLock(
     void started.promise.then((child) => child.signal(signal));
   const relay = new SignalRelay(forward, { isDetached });
   try {
-    const marker = `QUORATE_LOCK_KEY=${key}`;
+    const identifyingVariable = `QUORATE_LOCK_KEY=${key}`;
     const child = await ChildCommand.start(commandArgs, {
       environment,
       input: null,
       isDetached,
-      marker,
+      identifyingVariable,
     });
     started.resolve(child);
     context.interrupts.removeHandlers();

@@ -142,12 +142,12 @@ export function addWatchCommand({ program, args, runAction }: CommandLine): void
     .action((key: string, _end: string | undefined, _commandArgs: string[], flags: WatchFlags) => {
       // range_end is optional, so only the -- shows where the command begins.
       const rangeArgs = command.args.slice(0, command.args.length - countAfterDashes(args));
-      const keySpec = parseKeySelection(key, rangeArgs[1], flags);
+      const selection = parseKeySelection(key, rangeArgs[1], flags);
       if (rangeArgs.length > 2) {
         throw new CommandError("usage", "too many arguments: put -- before the command to run");
       }
       return runAction((context) =>
-        watch(context, keySpec, flags, command.args.slice(rangeArgs.length)),
+        watch(context, selection, flags, command.args.slice(rangeArgs.length)),
       );
     });
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { adoptUnrecorded } from "../../local-cluster/adoption.ts";
+import { adoptRunningNodes } from "../../local-cluster/adoption.ts";
 import { deleteSetAside, findSetAside } from "../../local-cluster/set-aside.ts";
 import {
   deleteClusterFile,
@@ -36,14 +36,14 @@ export interface StoppedNode {
  * Writes the missing `run.json` of each running node that has none. That file records a node's
  * process, and is needed to stop the node. The process is found by asking the node for its status.
  */
-async function adoptUntrackedProcesses(cluster: LocalCluster): Promise<void> {
-  const untracked = cluster
+async function adoptUnrecordedProcesses(cluster: LocalCluster): Promise<void> {
+  const unrecorded = cluster
     .nodes()
     .filter(
       ({ run, dataDirectory, trouble }) =>
         run === null && trouble === null && !isDataEmpty(dataDirectory),
     );
-  if (untracked.length > 0) await adoptUnrecorded(cluster, untracked);
+  if (unrecorded.length > 0) await adoptRunningNodes(cluster, unrecorded);
 }
 
 /** Stops all nodes concurrently: SIGTERM, then SIGKILL after `graceMs`. */
@@ -52,7 +52,7 @@ export async function stopAllNodes(
   graceMs: number | null,
   reason: string,
 ): Promise<StoppedNode[]> {
-  await adoptUntrackedProcesses(cluster);
+  await adoptUnrecordedProcesses(cluster);
   const stopped = await Promise.all(
     cluster
       .nodes()

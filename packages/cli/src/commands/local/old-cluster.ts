@@ -7,7 +7,7 @@ import {
   setAsideFolder,
   deleteSetAside,
   findSetAside,
-  isSuperseded,
+  isReplacementComplete,
   undoSetAside,
   setAside,
 } from "../../local-cluster/set-aside.ts";
@@ -19,7 +19,7 @@ import { rejectExistingKey } from "../../local-cluster/folders/local-key.ts";
 import { makeNodesFolder } from "../../local-cluster/folders/new-directory.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
 import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
-import { sidePortsOf, mergePorts } from "../../local-cluster/side-ports.ts";
+import { httpAndEtcdPortsOf, mergePorts } from "../../local-cluster/side-ports.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { stopAllNodes } from "./down.ts";
 import { printKeptPaths } from "../../target/local-nodes.ts";
@@ -103,7 +103,7 @@ export async function deleteOrPutBackOldCluster(
   const name = canonicalName(stateRoot, clusterName);
   const old = findSetAside(stateRoot, name);
   if (old === null) return false;
-  if (isSuperseded(old)) {
+  if (isReplacementComplete(old)) {
     printDeleted(context, name, deleteSetAside(old));
     return false;
   }
@@ -127,7 +127,7 @@ export async function handleFailedRestore(
   error: unknown,
 ): Promise<unknown> {
   const old = findSetAside(context.stateRoot, name);
-  if (old === null || isSuperseded(old)) return error;
+  if (old === null || isReplacementComplete(old)) return error;
   try {
     if (!(await deleteOrPutBackOldCluster(context, name))) {
       const finishCommand = `quorate up --name ${name}`;
@@ -170,7 +170,7 @@ export function inheritSettings(old: ClusterFile, settings: RequestedSettings): 
   // port 7003, the base port is 7001.
   const nodeNumber = Number(/^n(\d{1,2})$/u.exec(firstNode.id)?.[1] ?? 1);
   const port = Math.max(1, firstNode.port - nodeNumber + 1);
-  const httpAndEtcdPorts = sidePortsOf({ ...old, nodes: [{ ...firstNode, port }] });
+  const httpAndEtcdPorts = httpAndEtcdPortsOf({ ...old, nodes: [{ ...firstNode, port }] });
   const { maxTxnOps = old.maxTxnOps, slow = old.slow, app = old.app } = settings;
   return {
     ...settings,

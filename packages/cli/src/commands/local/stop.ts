@@ -95,7 +95,7 @@ async function restart(
   const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
   await checkApp(cluster.file.app, safeAppCheckDepth(cluster.nodes()));
   await stopNodes(context, cluster, ids, options.grace);
-  await startNodes(context, cluster, ids, { ...options, clusterLock: clusterLock });
+  await startNodes(context, cluster, ids, { ...options, clusterLock });
 }
 
 export function addStopCommand({ program, runAction }: CommandLine): void {

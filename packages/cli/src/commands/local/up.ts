@@ -24,7 +24,7 @@ import { createKeyIfNew, writeCaFile } from "../../local-cluster/folders/local-k
 import { countInitializedNodes } from "../../local-cluster/folders/node-data.ts";
 import { findFailures, readLogTail } from "../../local-cluster/folders/node-log.ts";
 import { findSetAside } from "../../local-cluster/set-aside.ts";
-import { httpAddressesOf, updateSidePorts } from "../../local-cluster/side-ports.ts";
+import { httpAddressesOf, updateHttpAndEtcdPorts } from "../../local-cluster/side-ports.ts";
 import { expandTilde } from "../../input/input-file.ts";
 import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
 import { describeStartingNodes } from "../../local-cluster/processes/start-progress.ts";
@@ -166,7 +166,7 @@ async function openOrCreate(
   if (!isFresh) await checkAppModule(settings, existing, { isFresh, backup });
   if (existing !== null) {
     checkRestoreAllowed(existing, backup);
-    await updateSidePorts(existing, settings);
+    await updateHttpAndEtcdPorts(existing, settings);
     if (settings.maxTxnOps !== undefined) existing.setMaxTxnOps(settings.maxTxnOps);
     if (settings.slow !== undefined) existing.setSlow(settings.slow);
     if (settings.app !== undefined) changeApp(context, existing, settings.app);

@@ -39,7 +39,12 @@ function listStories({ printer }: CommandContext): void {
     printer.line(printer.hints.rewrite("Play one: quorate lab run split-brain"));
   }
   printer.document("LabList", {
-    stories: STORIES.map(({ name, title, rule, read }) => ({ name, title, rule, read })),
+    stories: STORIES.map(({ name, title, rule, furtherReading }) => ({
+      name,
+      title,
+      rule,
+      read: furtherReading,
+    })),
   });
 }
 

@@ -36,7 +36,7 @@ import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
  * Maximum length of the key=value text at the prompt. Longer values need `quorate put`, which can
  * read them from a file.
  */
-const DRAFT_MAX_LENGTH = 4_096;
+const TYPED_TEXT_MAX_LENGTH = 4_096;
 
 /** The number of past cluster states kept for rewinding: about a quarter of an hour under load. */
 const REWIND_STATES_MAX = 1000;
@@ -157,12 +157,12 @@ export class Dashboard {
       ui: this.#ui,
       selected,
       lookups: this.#lookups,
-      moment: this.#options.traces?.frameFor(view, focusedNode?.id ?? null) ?? null,
+      liveFrame: this.#options.traces?.frameFor(view, focusedNode?.id ?? null) ?? null,
       caption: this.#options.caption ?? null,
-      position: `${this.#rewindBuffer.indexAt(atMs) + 1}/${this.#rewindBuffer.moments.length}`,
+      rewindPosition: `${this.#rewindBuffer.indexAt(atMs) + 1}/${this.#rewindBuffer.moments.length}`,
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
-      hint: this.#options.rewriteHint,
+      rewriteCommands: this.#options.rewriteHint,
       hasKeyboard: this.#options.hasKeyboard,
     };
   }
@@ -177,7 +177,7 @@ export class Dashboard {
     for (const character of input) {
       const isTyping = this.#ui.mode === "write" || this.#ui.mode === "filter";
       if (isTyping && character !== "\r" && character !== "\n") {
-        this.#appendToDraft(character);
+        this.#appendTypedText(character);
       } else {
         this.#pressKey(character === "\r" ? "enter" : characterKeyName(character));
       }
@@ -306,8 +306,8 @@ export class Dashboard {
     else if (task !== null) void this.tasks.runFault(task);
   }
 
-  #appendToDraft(character: string): void {
-    if (this.#ui.typedText.length < DRAFT_MAX_LENGTH) {
+  #appendTypedText(character: string): void {
+    if (this.#ui.typedText.length < TYPED_TEXT_MAX_LENGTH) {
       this.#setUi({ typedText: this.#ui.typedText + character });
     }
   }

@@ -4,7 +4,7 @@ import { countUncachedEntries } from "../../dash-state/recent-entries.ts";
 import { entriesPerCell } from "../log-grid/logs.ts";
 import type { Dashboard } from "./dashboard.ts";
 
-const PAUSE_MS = 200;
+const READ_INTERVAL_MS = 200;
 const RETRY_MS = 2000;
 
 /**
@@ -48,7 +48,7 @@ export class EntryReader {
     this.#pause(Infinity);
     try {
       const entries = await this.#client().inspect(address).log(count, lastIndex);
-      this.#pause(PAUSE_MS);
+      this.#pause(READ_INTERVAL_MS);
       if (this.#dashboard.cluster.generation !== generation) return;
       this.#dashboard.dispatch({ kind: "entries", entries });
     } catch (error) {

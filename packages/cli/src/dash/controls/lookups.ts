@@ -87,7 +87,7 @@ export class LookupClient {
     const processKey = [address, status?.bootId].join();
     if (this.#current?.processKey !== processKey) {
       void this.#current?.client.close();
-      this.#current = { processKey: processKey, client: this.#connect() };
+      this.#current = { processKey, client: this.#connect() };
       if (this.#isClosed) void this.close();
     }
     return this.#current.client;

@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from "node:util";
-import { cellsOf } from "../diagram/canvas.ts";
+import { toTerminalCells } from "../diagram/canvas.ts";
 
 /**
  * The escape sequence that asks the terminal to report clicks and wheel movements (xterm mode
@@ -36,7 +36,7 @@ export function mouseTargets(input: string, lines: readonly string[]): MouseTarg
  * then a string index.
  */
 function toOneCharPerCell(line: string): string {
-  return cellsOf(stripVTControlCharacters(line))
+  return toTerminalCells(stripVTControlCharacters(line))
     .map((cell) => (cell.length === 1 ? cell : "?"))
     .join("");
 }

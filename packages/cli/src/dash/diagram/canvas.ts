@@ -32,7 +32,7 @@ const BRAILLE_BIT_BY_DOT = [0x01, 0x08, 0x02, 0x10, 0x04, 0x20, 0x40, 0x80] as c
  * Splits `text` into one string per terminal column, with unprintable characters replaced by "?". A
  * character that is two columns wide is followed by an empty string.
  */
-export function cellsOf(text: string): readonly string[] {
+export function toTerminalCells(text: string): readonly string[] {
   if (isSingleWidth(text)) return text.split("");
   return graphemesOf(printable(text)).flatMap((glyph) => {
     const width = widthOf(glyph);
@@ -60,7 +60,7 @@ export class Canvas {
 
   /** Writes `text` and returns the column after it. */
   write({ x, y }: Point, text: string, style: CellStyle): number {
-    const cells = cellsOf(text);
+    const cells = toTerminalCells(text);
     if (!this.#contains({ x, y }, cells.length)) return x;
     if (cells.length > 0) {
       this.#eraseWideCharAt(y * this.width + x);

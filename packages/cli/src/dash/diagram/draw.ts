@@ -1,5 +1,5 @@
 import type { Paint, Tone } from "../text/paint.ts";
-import { Canvas, cellAt, cellsOf, type Point, type Rect } from "./canvas.ts";
+import { Canvas, cellAt, toTerminalCells, type Point, type Rect } from "./canvas.ts";
 import { type Layout, layOut } from "./layout.ts";
 import { drawLinks, labelLinks } from "./links.ts";
 import { drawClient, drawNode } from "./node-box.ts";
@@ -93,7 +93,7 @@ function drawPartitionSummary(canvas: Canvas, sides: readonly SceneSide[]): void
   const quorumText =
     quorumSide === undefined ? "✗ no quorum" : `quorum: ${quorumSide.nodes.join(" ")}`;
   const text = shorten(`${sides.length} sides, ${quorumText}`, canvas.width);
-  const x = Math.floor((canvas.width - cellsOf(text).length) / 2);
+  const x = Math.floor((canvas.width - toTerminalCells(text).length) / 2);
   canvas.write({ x, y: 0 }, text, quorumSide === undefined ? "bad" : "warning");
 }
 
@@ -156,7 +156,7 @@ function labelArrow(
     const spot = nearestSpot(
       canvas,
       { ...middle, maxDistance: reach },
-      cellsOf(text).length + 2,
+      toTerminalCells(text).length + 2,
       reservedCells,
     );
     if (spot === null) continue;

@@ -3,7 +3,7 @@
  * log. Used when the terminal is too small to draw the nodes in a circle with arrows between them.
  */
 import type { NodeId } from "@quorate/wire";
-import { type Canvas, cellsOf, type Point } from "./canvas.ts";
+import { type Canvas, toTerminalCells, type Point } from "./canvas.ts";
 import { LOST_PATH_FRACTION, messageTone } from "./draw.ts";
 import type { SceneMessage } from "./scene.ts";
 import { shorten, shortenLabel } from "./spans.ts";
@@ -64,16 +64,16 @@ function prefersReceiverLane({ from, to, verdict }: SceneMessage): boolean {
 export function drawLane(canvas: Canvas, { x, y }: Point, width: number, lane: Lane): void {
   const { message, isIncoming } = lane;
   const peers = shorten([...new Set(lane.peers)].join(","), Math.floor(width / 2));
-  const trackWidth = width - cellsOf(peers).length - 1;
+  const trackWidth = width - toTerminalCells(peers).length - 1;
   const isLost = message.verdict === "lost";
   const prefix = isLost ? "lost: " : "";
   const fullLabelFits =
-    cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN_COLUMNS <= trackWidth;
+    toTerminalCells(prefix + message.label).length + 1 + TRAVEL_MIN_COLUMNS <= trackWidth;
   const label = shortenLabel(
     prefix + (fullLabelFits ? message.label : (message.shortLabel ?? message.label)),
     trackWidth - 1,
   );
-  const travelColumns = trackWidth - 1 - cellsOf(label).length;
+  const travelColumns = trackWidth - 1 - toTerminalCells(label).length;
   const pathFraction =
     Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_PATH_FRACTION : 1);
   const trail = "─".repeat(Math.round(pathFraction * travelColumns));

@@ -136,7 +136,7 @@ function layOutWithBoxSize(
     boxes,
     client: null,
     regions: groups.length > 1 ? regions : [],
-    obstructedLinkCount: obstructedLinkCount,
+    obstructedLinkCount,
   };
   if (!scene.hasClient) return layout;
   if (scene.isAnimated === true) {

@@ -211,20 +211,23 @@ function trafficStyle({ a, b, forward, back }: NodePair, boxHeight: number): Lin
 }
 
 function rateOf(link: SceneLink | undefined): number {
-  return link?.perSecond ?? 0;
+  return link?.messagesPerSecond ?? 0;
 }
 
 /**
  * Alternative labels with a link's message rate and round-trip time. Small node boxes have less
  * room between them, so the round-trip time is dropped first, and then the rate.
  */
-function trafficLabels({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
+function trafficLabels(
+  { messagesPerSecond, roundTripMs = null }: SceneLink,
+  boxHeight: number,
+): string[] {
   // Omit a rate of 0. The rate is measured over the last complete second, so just after an election
   // it is 0 even on a link that is now active.
   const rateLabels =
-    perSecond === null || perSecond === 0 || boxHeight < 3
+    messagesPerSecond === null || messagesPerSecond === 0 || boxHeight < 3
       ? []
-      : [`${compactCount(Math.round(perSecond), 4)} msg/s`];
+      : [`${compactCount(Math.round(messagesPerSecond), 4)} msg/s`];
   const roundTripLabels =
     roundTripMs === null || boxHeight < 4 ? [] : [`${compactLatency(roundTripMs)}ms`];
   return roundTripLabels.length === 0

@@ -133,7 +133,8 @@ function toSceneLink(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): Scen
       state: isCut ? "cut" : peer?.connected === true ? "up" : "down",
       delayMs: faults.length === 0 ? null : faults.reduce((sum, one) => sum + one.delayMs, 0),
       lossRate: 1 - faults.reduce((deliveryRate, { dropRate }) => deliveryRate * (1 - dropRate), 1),
-      perSecond: receiver?.peers.find(({ id }) => id === from.id)?.receivedPerSecond ?? null,
+      messagesPerSecond:
+        receiver?.peers.find(({ id }) => id === from.id)?.receivedPerSecond ?? null,
       roundTripMs: peer?.roundTripMs ?? null,
       isReplicating: isLeaderOf(sender, receiver),
     },

@@ -1,6 +1,6 @@
 import { compactCount } from "../text/format.ts";
 import type { Tone } from "../text/paint.ts";
-import { type Canvas, cellsOf, type CellStyle, type Rect } from "./canvas.ts";
+import { type Canvas, toTerminalCells, type CellStyle, type Rect } from "./canvas.ts";
 import { shorten, type Span, widthOfSpans, writeSpans } from "./spans.ts";
 import { tallyVariants } from "./tally.ts";
 import type { SceneNode, NodeInternals } from "./scene.ts";
@@ -150,7 +150,7 @@ function drawFrame(
 }
 
 function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void {
-  const nameWidth = cellsOf(node.id).length;
+  const nameWidth = toTerminalCells(node.id).length;
   const termNumber = node.term === null ? null : compactCount(node.term, 4);
   const termLabels = termNumber === null ? [] : [` term ${termNumber} `, ` T${termNumber} `];
   const term =
@@ -262,7 +262,7 @@ function drawFramelessNode(canvas: Canvas, node: SceneNode, { x, y, width, heigh
 
 /** Shortens a long name in the middle, because names such as `quorate-0` usually differ at the end. */
 export function shortenName({ id }: SceneNode, width: number): string {
-  const cells = cellsOf(id);
+  const cells = toTerminalCells(id);
   if (cells.length <= width) return id;
   const tail = cells.slice(-Math.max(2, Math.floor(width / 2)));
   const headWidth = width - tail.length;

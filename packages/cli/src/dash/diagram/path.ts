@@ -1,7 +1,7 @@
 import {
   type Canvas,
   cellAt,
-  cellsOf,
+  toTerminalCells,
   DOTS_PER_CELL,
   type CellStyle,
   type Point,
@@ -123,7 +123,7 @@ export function drawLabel(
 ): void {
   for (const text of texts) {
     const padded = text.length > 1 ? ` ${text} ` : text;
-    const { length } = cellsOf(padded);
+    const { length } = toTerminalCells(padded);
     const start = positions
       .map(({ x, y }) => ({ x: x - Math.floor(length / 2), y }))
       .find((position) => canvas.isFree(position, length));

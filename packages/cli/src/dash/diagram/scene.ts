@@ -96,7 +96,7 @@ export interface Tally extends QuorumCount {
    * What is counted: a candidate's votes, the replicas of an entry that a leader knows of, or the
    * confirmations of its leadership for a read.
    */
-  readonly of: "votes" | "copies" | "confirmations";
+  readonly counted: "votes" | "copies" | "confirmations";
   /** The entry whose copies are counted. */
   readonly index?: number;
   /** Only in a joint configuration: the count in C_new. */
@@ -136,7 +136,7 @@ export interface SceneLink {
   /** The injected loss, from 0 to 1. */
   readonly lossRate: number;
   /** Raft messages that arrive per second; null if unknown. */
-  readonly perSecond: number | null;
+  readonly messagesPerSecond: number | null;
   /** As measured by `from`. */
   readonly roundTripMs?: number | null;
   /** Whether `from` is a leader that replicates its log to `to`. */

@@ -1,16 +1,16 @@
 import { printable, truncate } from "../text/format.ts";
-import { type Canvas, cellsOf, type CellStyle, type Point } from "./canvas.ts";
+import { type Canvas, toTerminalCells, type CellStyle, type Point } from "./canvas.ts";
 
 /** A piece of text in one colour. */
 export type Span = readonly [text: string, ink: CellStyle];
 
 export function widthOfSpans(spans: readonly Span[]): number {
-  return spans.reduce((sum, [text]) => sum + cellsOf(text).length, 0);
+  return spans.reduce((sum, [text]) => sum + toTerminalCells(text).length, 0);
 }
 
 /** Sanitizes `text`, and truncates it to at most `width` cells. */
 export function shorten(text: string, width: number): string {
-  const cells = cellsOf(text);
+  const cells = toTerminalCells(text);
   return cells.length <= width ? text : truncate(printable(cells.join("")), width);
 }
 
@@ -20,7 +20,7 @@ export function shorten(text: string, width: number): string {
  */
 export function shortenLabel(label: string, width: number): string {
   const [, words, number = ""] = /^(.*?)(\d[\d-]*)$/u.exec(label) ?? [];
-  if (words === undefined || cellsOf(label).length <= width) return shorten(label, width);
+  if (words === undefined || toTerminalCells(label).length <= width) return shorten(label, width);
   if (!words.endsWith(" ") || number.length > width) return shorten(`${words}…`, width);
   const wordsWidth = width - number.length - 1;
   return wordsWidth > 3 ? `${shorten(words, wordsWidth)} ${number}` : number;

@@ -28,11 +28,11 @@ function majorityText({ count, needed }: QuorumCount): string {
  * counted. `joint` lists the old and new voters during a joint configuration.
  */
 export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[][] {
-  const { count, of, inNewConfig, index } = tally;
+  const { count, counted, inNewConfig, index } = tally;
   const subject =
-    of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
+    counted === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNewConfig === undefined) {
-    const countText = ` ${count} ${count === 1 ? SINGULAR_NOUNS[of] : of}`;
+    const countText = ` ${count} ${count === 1 ? SINGULAR_NOUNS[counted] : counted}`;
     // The text says "known" because the count includes only the copies that were acknowledged to
     // the leader. The diagram may already show the entry on more nodes.
     const texts =
@@ -60,7 +60,7 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
     ...progressSquares(inNewConfig),
     [showsMajority ? ` ${inNewConfig.count}${majorityText(inNewConfig)}` : "", "bold"],
   ];
-  const oldConfigLabel = `${of === "copies" ? "known " : ""}${of}${subject} in C_old`;
+  const oldConfigLabel = `${counted === "copies" ? "known " : ""}${counted}${subject} in C_old`;
   return [
     ...(joint === null
       ? []

@@ -45,7 +45,7 @@ export interface NamedEntry extends LoggedEntry {
  * The entries that the narration can mention. Leaves out internal entries, such as no-ops, and
  * commands whose content is not known yet.
  */
-export function mentionableEntries(
+export function userVisibleEntries(
   entries: readonly LoggedEntry[],
   activity: Activity,
 ): NamedEntry[] {

@@ -115,7 +115,7 @@ export function readIndexConfirmers(
 export function countVoters(
   { voters, votersOutgoing }: Configuration,
   ids: readonly NodeId[],
-): Omit<Tally, "of"> {
+): Omit<Tally, "counted"> {
   const countIn = (group: readonly NodeId[]): QuorumCount => ({
     count: group.filter((id) => ids.includes(id)).length,
     needed: majorityOf(group.length),
@@ -130,10 +130,10 @@ export function countVoters(
  * link is not cut in either direction.
  */
 export function mayReach(id: NodeId, peer: NodeId, { links, nodes }: ObservedFacts): boolean {
-  const absence = nodes.find((node) => node.id === peer)?.unavailableReason ?? null;
+  const peerUnavailableReason = nodes.find((node) => node.id === peer)?.unavailableReason ?? null;
   const isCut = links.some(
     ({ from, to, state }) =>
       state === "cut" && ((from === id && to === peer) || (from === peer && to === id)),
   );
-  return (absence === null || absence === "unknown") && !isCut;
+  return (peerUnavailableReason === null || peerUnavailableReason === "unknown") && !isCut;
 }

@@ -1,6 +1,6 @@
 import type { Scene } from "../diagram/scene.ts";
 import type { Activity } from "./activity.ts";
-import { entriesBetween, mentionableEntries } from "./entries.ts";
+import { entriesBetween, userVisibleEntries } from "./entries.ts";
 import { animatedScene } from "./moving-scene.ts";
 import { chooseSentence } from "./narration/sentence.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
@@ -47,7 +47,7 @@ function needsLogs(context: LiveContext): boolean {
     ),
   ];
   return (
-    mentionableEntries(entries, context).length > 0 ||
+    userVisibleEntries(entries, context).length > 0 ||
     runningNodes.some(({ detail }) => (detail?.snapshot?.index ?? 0) > minCommitIndex) ||
     recentEvents.some(({ fact }) => fact.kind === "snapshot")
   );

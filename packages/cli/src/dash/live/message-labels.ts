@@ -2,7 +2,7 @@ import type { AppendEntriesReply, InstallSnapshot } from "@quorate/wire";
 import type { LoggedEntry } from "../../playback/node-detail.ts";
 import type { AppendEntriesSummary, MessageFact, TraceEvent } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
-import { entriesBetween, mentionableEntries } from "./entries.ts";
+import { entriesBetween, userVisibleEntries } from "./entries.ts";
 import { readIndexConfirmers, isClientRead, type LiveContext } from "./live-context.ts";
 
 /**
@@ -75,7 +75,7 @@ function appendLabels(
     (entry) => entry.term === lastTerm,
   );
   const [{ name } = { name: sentEntries[0]?.kind === "noop" ? "no-op" : null }] =
-    mentionableEntries(sentEntries, context);
+    userVisibleEntries(sentEntries, context);
   if (name !== null) return nonRoutineLabels(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
   return {
     label: `AppendEntries ${lastIndex}`,
@@ -94,7 +94,7 @@ function heartbeatLabels(
     if (message.round > previous.round && readIndexConfirmers(detail, context) !== null) {
       return nonRoutineLabels("heartbeat: still leader?", "still leader?");
     }
-    const lastNewlyCommitted = mentionableEntries(
+    const lastNewlyCommitted = userVisibleEntries(
       entriesBetween(event, previous.leaderCommit, message.leaderCommit),
       context,
     ).at(-1);
@@ -146,7 +146,7 @@ function isBookkeeping(
   return (
     entries.length > 0 &&
     entries.every((entry) => entry.term === term && entry.kind !== "noop") &&
-    mentionableEntries(entries, context).length === 0
+    userVisibleEntries(entries, context).length === 0
   );
 }
 

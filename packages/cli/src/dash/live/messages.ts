@@ -12,7 +12,7 @@ import {
 } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
-import { entriesAppendedIn, entriesCommittedIn, mentionableEntries } from "./entries.ts";
+import { entriesAppendedIn, entriesCommittedIn, userVisibleEntries } from "./entries.ts";
 import { messageLabels } from "./message-labels.ts";
 import { type LiveContext, stateIfStillLeader } from "./live-context.ts";
 
@@ -168,7 +168,7 @@ export function clientMessages(context: LiveContext): SceneMessage[] {
     const label =
       fact.kind === "read"
         ? "read"
-        : mentionableEntries(entriesAppendedIn(event), context).findLast(({ isWrite }) => isWrite)
+        : userVisibleEntries(entriesAppendedIn(event), context).findLast(({ isWrite }) => isWrite)
             ?.name;
     if (label !== undefined) {
       return [{ from: null, to: nodeId, label, verdict: "request", progress }];
@@ -176,7 +176,7 @@ export function clientMessages(context: LiveContext): SceneMessage[] {
     const isDone =
       fact.kind === "readDone"
         ? fact.isConfirmed
-        : mentionableEntries(entriesCommittedIn(event), context).some(
+        : userVisibleEntries(entriesCommittedIn(event), context).some(
             (one) => one.isWrite && one.term === term,
           );
     if (isDone) {

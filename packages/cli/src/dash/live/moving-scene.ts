@@ -33,7 +33,7 @@ export function animatedScene(context: LiveContext): Scene {
     nodes,
     // Each message is animated individually, so a link needs no traffic indicators, and shows only
     // its faults.
-    links: links.map((link) => ({ ...link, perSecond: null, isReplicating: false })),
+    links: links.map((link) => ({ ...link, messagesPerSecond: null, isReplicating: false })),
     partitionSides: sceneSides(
       ids,
       context.nodes

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import { isMessageEvent, isTransition } from "../../playback/trace-event.ts";
 import type { Tally } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
-import { entriesBetween, entriesCommittedIn, mentionableEntries } from "./entries.ts";
+import { entriesBetween, entriesCommittedIn, userVisibleEntries } from "./entries.ts";
 import {
   readIndexConfirmers,
   countVoters,
@@ -16,7 +16,8 @@ import {
  */
 export function tallyOf(latestEvent: LiveEvent, context: LiveContext): Tally | null {
   const { nodeId, after, detail, configuration } = latestEvent;
-  if (after.votes !== null) return { of: "votes", ...countVoters(configuration, after.votes.from) };
+  if (after.votes !== null)
+    return { counted: "votes", ...countVoters(configuration, after.votes.from) };
   if (after.role !== "leader" || detail === undefined) return null;
   const confirmedBy = readIndexConfirmers(detail, context);
   if (confirmedBy !== null) return confirmationsTally(latestEvent, confirmedBy);
@@ -24,7 +25,7 @@ export function tallyOf(latestEvent: LiveEvent, context: LiveContext): Tally | n
     (one) => one.nodeId === nodeId && one.after.term === after.term,
   );
   const uncommittedEntries = entriesBetween(latestEvent, after.commitIndex);
-  const awaitedEntry = mentionableEntries(uncommittedEntries, context).at(-1);
+  const awaitedEntry = userVisibleEntries(uncommittedEntries, context).at(-1);
   const electionWin = leaderEvents.find((event) => isTransition(event, "won"));
   if (
     awaitedEntry !== undefined &&
@@ -56,12 +57,12 @@ function lastMajorityTally(
     const { fact, detail, detailBefore, after, configuration } = event;
     if (isTransition(event, "won")) {
       return {
-        of: "votes",
+        counted: "votes",
         ...countVoters(configuration, nodesThatGrantedVotes(event, leaderEvents)),
       };
     }
     const committed = entriesCommittedIn(event);
-    if (mentionableEntries(committed, context).length > 0) {
+    if (userVisibleEntries(committed, context).length > 0) {
       return replicasTally(latestEvent, after.commitIndex);
     }
     const earlierConfirmers = readIndexConfirmers(detailBefore, context);
@@ -90,12 +91,12 @@ function nodesThatGrantedVotes(
 
 function replicasTally(latestEvent: LiveEvent, index: number): Tally {
   return {
-    of: "copies",
+    counted: "copies",
     index,
     ...countVoters(latestEvent.configuration, knownHoldersOf(latestEvent, index)),
   };
 }
 
 function confirmationsTally({ nodeId, configuration }: LiveEvent, from: readonly NodeId[]): Tally {
-  return { of: "confirmations", ...countVoters(configuration, [nodeId, ...from]) };
+  return { counted: "confirmations", ...countVoters(configuration, [nodeId, ...from]) };
 }

@@ -28,7 +28,7 @@ export type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "lo
  */
 export class TraceTailer {
   readonly #nowMs: () => number;
-  readonly #keepsFullTrace: boolean;
+  readonly #keepsWholeTrace: boolean;
   readonly #traces: ClusterTraces;
   readonly #cursors = new Map<NodeId, Pick<TracePage, "bootId" | "position">>();
   readonly #lastReadByNode = new Map<NodeId, Promise<void>>();
@@ -46,10 +46,10 @@ export class TraceTailer {
    */
   constructor(
     nowMs: () => number,
-    { isWhole: keepsWholeTrace = false }: { readonly isWhole?: boolean } = {},
+    { keepsWholeTrace = false }: { readonly keepsWholeTrace?: boolean } = {},
   ) {
     this.#nowMs = nowMs;
-    this.#keepsFullTrace = keepsWholeTrace;
+    this.#keepsWholeTrace = keepsWholeTrace;
     this.#traces = new ClusterTraces(keepsWholeTrace ? Infinity : EVENTS_PER_NODE_MAX);
   }
 
@@ -92,7 +92,7 @@ export class TraceTailer {
   async #readPages(id: NodeId, inspector: Inspector): Promise<void> {
     const traces = this.#traces;
     for (let pages = 0; pages < PAGES_PER_READ_MAX; pages++) {
-      const cursor = this.#cursors.get(id) ?? (this.#keepsFullTrace ? null : FROM_LATEST);
+      const cursor = this.#cursors.get(id) ?? (this.#keepsWholeTrace ? null : FROM_LATEST);
       const { line, bootId, position, hasMore } = await inspector.trace(cursor);
       const isFromExpectedNode = traces.addLine(Buffer.from(line).toString(), id);
       const problem = isFromExpectedNode ? traces.problems.get(id) : "it comes from another node";

@@ -1,5 +1,5 @@
 /* Chooses which log indexes fit into the grid that shows all nodes' logs, one row per node. */
-import { cellsOf } from "../diagram/canvas.ts";
+import { toTerminalCells } from "../diagram/canvas.ts";
 import {
   type Cell,
   type Detail,
@@ -162,7 +162,7 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
     const leftPadding = needsSpaceForMark && from > 1 ? " " : margin;
     return { ...cell, text: leftPadding + cell.text + (cell.text.endsWith("!") ? "" : margin) };
   });
-  const widths = cells.map((cell) => cellsOf(cell?.text ?? "").length);
+  const widths = cells.map((cell) => toTerminalCells(cell?.text ?? "").length);
   const headingWidth = to < 100 ? String(to).length : 1;
   return { from, to, isFolded: false, width: Math.max(headingWidth, ...widths), cells };
 }

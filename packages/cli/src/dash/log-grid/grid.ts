@@ -2,7 +2,7 @@
  * Draws logs as the Raft paper does. Each log is a row of boxes, and entries with the same index
  * line up in a column.
  */
-import { Canvas, cellsOf, type Point } from "../diagram/canvas.ts";
+import { Canvas, toTerminalCells, type Point } from "../diagram/canvas.ts";
 import type { Paint } from "../text/paint.ts";
 import { type Column, gridWidth } from "./columns.ts";
 import type { LegendSymbolId } from "./legend.ts";
@@ -76,7 +76,7 @@ export function drawGrid(
     for (const column of occupiedColumns) {
       const cell = column.cells[row] ?? null;
       if (cell === null) continue;
-      const padding = " ".repeat(column.width - cellsOf(cell.text).length);
+      const padding = " ".repeat(column.width - toTerminalCells(cell.text).length);
       canvas.write({ x: column.x + 1, y }, cell.text + padding, cell.style);
       borderXs.push(rightBorder(column));
       for (const symbol of cell.legendSymbols) legendSymbols.add(symbol);

@@ -81,20 +81,20 @@ function deduplicateText(layerMarkups: readonly string[]): string[] {
  * they do not cover text in another layer.
  */
 function splitIntoLayers(frames: readonly Frame[]): Layer[] {
-  const occurrencesByPiece = new Map<string, { piece: Piece; shown: Set<number> }>();
+  const occurrencesByPiece = new Map<string, { piece: Piece; visibleFrames: Set<number> }>();
   for (const [frameIndex, { lines }] of frames.entries()) {
     for (const piece of splitIntoPieces(lines)) {
       const key = JSON.stringify(piece);
-      const occurrence = occurrencesByPiece.get(key) ?? { piece, shown: new Set<number>() };
+      const occurrence = occurrencesByPiece.get(key) ?? { piece, visibleFrames: new Set<number>() };
       occurrencesByPiece.set(key, occurrence);
-      occurrence.shown.add(frameIndex);
+      occurrence.visibleFrames.add(frameIndex);
     }
   }
   const layers = new Map<string, Layer>();
-  for (const { piece, shown } of occurrencesByPiece.values()) {
+  for (const { piece, visibleFrames } of occurrencesByPiece.values()) {
     const isBackground = piece.text.startsWith("█");
-    const key = [isBackground, ...shown].join();
-    const layer = layers.get(key) ?? { visibleFrames: shown, pieces: [], isBackground };
+    const key = [isBackground, ...visibleFrames].join();
+    const layer = layers.get(key) ?? { visibleFrames, pieces: [], isBackground };
     layers.set(key, layer);
     layer.pieces.push(piece);
   }

@@ -182,7 +182,7 @@ function renderShot(
     ...model,
     view: selectView(moment.cluster, moment.atMs),
     ui: { ...model.ui, message: null, frozenMoment: moment, ...ui },
-    position: `${rewindBuffer.indexAt(moment.atMs) + 1}/${rewindBuffer.moments.length}`,
+    rewindPosition: `${rewindBuffer.indexAt(moment.atMs) + 1}/${rewindBuffer.moments.length}`,
   };
   const rows = size.rows - 1;
   const lines = frameLines(shotModel, { ...size, rows }, { colours: "256", ascii });

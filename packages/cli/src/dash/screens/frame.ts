@@ -96,7 +96,7 @@ function unreachablePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const texts = [
     ...view.connectionAttempts.map((link) => `✗ ${attemptText(link, view.nowMs)}`),
     "",
-    model.hint("Is the cluster up? quorate up starts one; quorate ps -a lists them."),
+    model.rewriteCommands("Is the cluster up? quorate up starts one; quorate ps -a lists them."),
   ];
   const rows = Math.min(size.rows, texts.length + FRAME_ROWS);
   return [
@@ -139,7 +139,7 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
     state: scene === null ? undefined : clusterStateParts(scene),
     clusterName: model.clusterName,
     frozenAtMs: model.ui.frozenMoment?.atMs ?? null,
-    rewindPosition: model.position,
+    rewindPosition: model.rewindPosition,
     isReplay: model.permissions.isReplay === true,
     readOnly: model.permissions.readOnly && model.permissions.isReplay !== true,
   };
@@ -152,7 +152,7 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
  * cluster (the "scene") is shown, the line summarises that diagram instead.
  */
 function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const { view, hint, ui } = model;
+  const { view, rewriteCommands, ui } = model;
   const isTall = size.rows >= RESERVED_SUMMARY_MIN_ROWS;
   const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
   if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
@@ -164,7 +164,7 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const { reasons, quorum } = view.report;
   const isHealthKnown = view.health !== "connecting";
   if (isHealthKnown && reasons.length > 0) {
-    const text = truncate(` ${printable(hint(reasons.join("; ")))}`, size.columns);
+    const text = truncate(` ${printable(rewriteCommands(reasons.join("; ")))}`, size.columns);
     return [paint.tone("warning", text)];
   }
   if (!isTall) return [];

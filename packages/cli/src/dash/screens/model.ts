@@ -9,17 +9,17 @@ export interface ScreenModel extends KeyContext {
   /** The log entries, keys and key history that were fetched for the current page. */
   readonly lookups: Lookups;
   /** The current frame of the live animation. Present only for a cluster in slow mode (`up --slow`). */
-  readonly moment?: LiveFrame | null;
+  readonly liveFrame?: LiveFrame | null;
   /**
    * A text shown above the cluster. Present when the guided tour or a teaching scenario has ended,
    * and has left its cluster for the user to explore.
    */
   readonly caption?: Caption | null;
   /** When the user rewinds through past cluster states: which state is displayed, such as "12/40". */
-  readonly position: string;
+  readonly rewindPosition: string;
   readonly clusterName: string;
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
-  readonly hint: (text: string) => string;
+  readonly rewriteCommands: (text: string) => string;
   /** Whether keyboard input is available. Without it there is no footer. */
   readonly hasKeyboard: boolean;
 }

@@ -264,25 +264,25 @@ function lastLinesKeepingElection(
  */
 function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
   const lastCommit = feed.findLast(({ committed }) => committed !== null);
-  const shown: { readonly line: FeedLine; more: number }[] = [];
+  const shown: { readonly line: FeedLine; similarCount: number }[] = [];
   const bursts = new Map<string, (typeof shown)[number]>();
   for (const line of feed) {
     if (line.committed !== null && line !== lastCommit) continue;
     const key = burstKey(line);
     const burst = key === null ? undefined : bursts.get(key);
     if (burst !== undefined && line.atMs - burst.line.atMs < BURST_WINDOW_MS) {
-      burst.more += line.occurrenceCount;
+      burst.similarCount += line.occurrenceCount;
       continue;
     }
-    const newBurst = { line, more: 0 };
+    const newBurst = { line, similarCount: 0 };
     shown.push(newBurst);
     // A disconnect after reconnects starts a new burst, and so does a reconnect after disconnects.
     if (line.kind === "peerConnected") bursts.delete("peerDisconnected");
     if (line.kind === "peerDisconnected") bursts.delete("peerConnected");
     if (key !== null) bursts.set(key, newBurst);
   }
-  return shown.map(({ line, more }) =>
-    more === 0 ? line : { ...line, text: `${line.text} (+${more} similar)` },
+  return shown.map(({ line, similarCount }) =>
+    similarCount === 0 ? line : { ...line, text: `${line.text} (+${similarCount} similar)` },
   );
 }
 

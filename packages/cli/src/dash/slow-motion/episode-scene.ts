@@ -55,7 +55,7 @@ export function episodeScene(episode: Episode, stepIndex: number, progress: numb
  * but not the state of links.
  */
 function idleLink(from: NodeId, to: NodeId): SceneLink {
-  return { from, to, state: "up", delayMs: null, lossRate: 0, perSecond: null };
+  return { from, to, state: "up", delayMs: null, lossRate: 0, messagesPerSecond: null };
 }
 
 type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocused">;

@@ -20,7 +20,7 @@ const HEADER_ROWS = 2;
  * The width of a lane, which is one node's vertical strip in the sequence diagram. The smaller
  * value fits an arrow with a typical label between two neighbouring lanes.
  */
-const LANE_COLUMNS = { wanted: 19, max: 28 } as const;
+const LANE_COLUMNS = { preferred: 19, max: 28 } as const;
 
 /**
  * Each step has a sentence that describes it. The sentences are shown to the right of the lanes
@@ -206,9 +206,11 @@ export function sequenceLines(
 ): { readonly lines: readonly string[]; readonly isComplete: boolean } {
   const { lanes, steps } = buildSequence(episode);
   const available = size.columns - GUTTER_COLUMNS;
-  const hasSentences = available - lanes.length * LANE_COLUMNS.wanted >= SENTENCE_MIN_COLUMNS;
+  const hasSentences = available - lanes.length * LANE_COLUMNS.preferred >= SENTENCE_MIN_COLUMNS;
   const evenLaneWidth = Math.floor(available / Math.max(1, lanes.length));
-  const laneWidth = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, evenLaneWidth);
+  const laneWidth = hasSentences
+    ? LANE_COLUMNS.preferred
+    : Math.min(LANE_COLUMNS.max, evenLaneWidth);
   const layout = {
     lanes,
     laneWidth,

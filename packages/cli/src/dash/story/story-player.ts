@@ -42,12 +42,12 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     this.#playback = startPlayback(film);
   }
 
-  animate(passedMs: number): void {
+  animate(elapsedMs: number): void {
     const before = this.#playback;
     const { episode: film, playState, step } = before;
     if (playState === "paused" || film.steps.length === 0) return;
     const { waitsForEnter, endsByItself } = this.#options;
-    const next = advance(before, passedMs);
+    const next = advance(before, elapsedMs);
     this.#playback = next;
     if (waitsForEnter && film.steps[next.step]?.caption !== film.steps[step]?.caption) {
       this.#playback = { ...before, stepProgress: 1, playState: "paused" };

@@ -132,7 +132,7 @@ function InputListener({
     // Ink ignores mouse reports, but this listener receives the same input.
     const onData = (data: string | Buffer): void => {
       for (const target of mouseTargets(data.toString(), drawnLines.current)) {
-        content.point?.(target);
+        content.handleMouse?.(target);
       }
     };
     stdin.on("data", onData);

@@ -14,5 +14,5 @@ export interface Interactive {
   press(input: string, key: PressedKey): void;
   paste?(text: string): void;
   /** Handles a mouse click or wheel step. */
-  point?(at: MouseTarget): void;
+  handleMouse?(at: MouseTarget): void;
 }

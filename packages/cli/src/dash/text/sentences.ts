@@ -8,17 +8,17 @@ type CommandRewriter = (text: string) => string;
 /** The cluster's state as sentences, for small terminals and screen readers. */
 export function clusterStateSentences({
   view,
-  hint,
+  rewriteCommands,
 }: {
   readonly view: ClusterView;
   /** Rewrites the commands that the sentences suggest. */
-  readonly hint: CommandRewriter;
+  readonly rewriteCommands: CommandRewriter;
 }): readonly string[] {
   if (view.health === "connecting") return ["connecting."];
   if (view.health === "waiting") return ["the nodes have no data, and are waiting."];
   if (view.health === "unreachable") return ["no node is reachable."];
-  const reasons = view.report.reasons.map((reason) => hint(`${printable(reason)}.`));
-  const changes = view.rows.flatMap((row) => describeChange(row, hint));
+  const reasons = view.report.reasons.map((reason) => rewriteCommands(`${printable(reason)}.`));
+  const changes = view.rows.flatMap((row) => describeChange(row, rewriteCommands));
   const warnings = reportSecurity(view.report, view.nowMs)?.warnings ?? [];
   return [summary(view), ...reasons, ...changes, ...warnings.map(({ text }) => `${text}.`)];
 }

@@ -1,4 +1,4 @@
-import { Canvas, cellsOf } from "../diagram/canvas.ts";
+import { Canvas, toTerminalCells } from "../diagram/canvas.ts";
 import { assignLanes, drawLane } from "../diagram/lanes.ts";
 import {
   shortenName,
@@ -80,7 +80,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
       scene,
       gridLeft + Math.min(maxGridWidth, Math.max(roundedGridWidth, 2 * LANE_SHIFT_COLUMNS)),
       {
-        linesPerLog: linesPerLog,
+        linesPerLog,
         hasTimers: linesPerLog === 1 || abbreviatesRoles,
       },
     );
@@ -140,7 +140,7 @@ function drawNodeLabels(
 ): number {
   const nameWidth = Math.min(
     NAME_MAX_WIDTH,
-    Math.max(2, ...nodes.map(({ id }) => cellsOf(id).length)),
+    Math.max(2, ...nodes.map(({ id }) => toTerminalCells(id).length)),
   );
   const termPrefix = canvas.width >= 100 ? "term " : "T";
   const terms = nodes.map(({ term }) => (term === null ? "" : termPrefix + term));
@@ -197,8 +197,8 @@ function drawLanes(
       ? slowModeTimerBar(node, Math.max(Math.min(TIMER_WIDTH, width - 1), width - 12))
       : [];
     const termHasLeader = leadersIn(scene).some(({ term }) => term === node.term);
-    const remarks = noteVariants(termHasLeader ? { ...node, votedFor: null } : node);
-    const variants = [...remarks.map((remark) => timer.concat(remark)), timer];
+    const notes = noteVariants(termHasLeader ? { ...node, votedFor: null } : node);
+    const variants = [...notes.map((note) => timer.concat(note)), timer];
     writeSpans(canvas, { x: x + 1, y }, firstFitting(variants, width - 1), width - 1);
   }
 }

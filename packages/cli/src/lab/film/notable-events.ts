@@ -1,7 +1,7 @@
 /*
  * Selects the trace events that are worth animating. Dropping an event loses no state, because
  * every event carries its node's whole state. A message has a send event and a receive event, and
- * each is the other's `partner`.
+ * each is the other's `matchingEvent`.
  */
 import type { AppendEntriesReply } from "@quorate/wire";
 import { isIdleHeartbeat } from "../../dash/live/activity.ts";
@@ -56,13 +56,13 @@ export function selectNotable(
     orderedEvents.flatMap(({ event }, at) => (changesLog(event) ? [[event.nodeId, at]] : [])),
   );
   for (const [at, orderedEvent] of orderedEvents.entries()) {
-    const { event, partner } = orderedEvent;
+    const { event, matchingEvent } = orderedEvent;
     if (!isMessageEvent(event)) {
       if (!isPreVote(event)) kept.add(orderedEvent);
       continue;
     }
-    if (event.fact.kind === "receive" && partner !== null) continue;
-    const receiveEvent = event.fact.kind === "receive" ? event : partner?.event;
+    if (event.fact.kind === "receive" && matchingEvent !== null) continue;
+    const receiveEvent = event.fact.kind === "receive" ? event : matchingEvent?.event;
     const arrives = receiveEvent !== undefined;
     const { from, to } = messageEndpoints(event);
     const keys = dedupKeys({
@@ -81,7 +81,7 @@ export function selectNotable(
         (earlier) =>
           isAnsweredWithoutAppend(earlier.event, event) || startsPreVote(earlier.event, event),
       );
-    kept.add(orderedEvent).add(partner).add(cause).add(cause?.partner);
+    kept.add(orderedEvent).add(matchingEvent).add(cause).add(cause?.matchingEvent);
   }
   return orderedEvents.filter((one) => kept.has(one));
 }

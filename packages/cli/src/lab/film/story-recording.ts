@@ -69,7 +69,7 @@ export interface ClipOptions {
  */
 export class StoryRecording {
   readonly options: RecordingOptions;
-  readonly traceTailer: TraceTailer = new TraceTailer(Date.now, { isWhole: true });
+  readonly traceTailer: TraceTailer = new TraceTailer(Date.now, { keepsWholeTrace: true });
   /** Whether a message that has not arrived may still do so. Otherwise it is drawn as lost. */
   mayDeliverLate: boolean;
   readonly #events: LiveEvent[] = [];
@@ -97,7 +97,7 @@ export class StoryRecording {
    */
   get pendingCount(): number {
     return selectNotable(this.#pendingEvents(), new Set(this.#seenEventKeys)).filter(
-      ({ event, partner }) => partner !== null || event.fact.kind === "persisted",
+      ({ event, matchingEvent }) => matchingEvent !== null || event.fact.kind === "persisted",
     ).length;
   }
 
@@ -162,7 +162,7 @@ export class StoryRecording {
   /** Cuts these nodes off from all others. With no nodes, heals every link. */
   partition(side: readonly NodeId[]): Clip {
     const rest = this.options.ids.filter((id) => !side.includes(id));
-    const cut = { state: "cut", delayMs: null, lossRate: 0, perSecond: null } as const;
+    const cut = { state: "cut", delayMs: null, lossRate: 0, messagesPerSecond: null } as const;
     this.#links = cutsBetween([side, rest]).map((ends) => ({ ...ends, ...cut }));
     return this.stillClip(
       side.length === 0
@@ -172,7 +172,7 @@ export class StoryRecording {
   }
 
   delay(from: NodeId, to: NodeId, delayMs: number): Clip {
-    this.#links = [{ from, to, state: "up", delayMs, lossRate: 0, perSecond: null }];
+    this.#links = [{ from, to, state: "up", delayMs, lossRate: 0, messagesPerSecond: null }];
     return this.stillClip(`Messages from ${from} to ${to} now take ${delayMs / 1000} seconds.`);
   }
 
@@ -231,8 +231,8 @@ export class StoryRecording {
   ): Clip {
     this.#nowMs += WAVE_DURATION_MS;
     let sentenceOverride = {};
-    for (const { event, partner } of wave) {
-      const arrivesAtMs = virtualMsByEvent.get(partner) ?? null;
+    for (const { event, matchingEvent } of wave) {
+      const arrivesAtMs = virtualMsByEvent.get(matchingEvent) ?? null;
       const isDeliveryKnown =
         event.fact.kind === "send" && (arrivesAtMs !== null || !this.mayDeliverLate);
       this.#events.push({

@@ -7,16 +7,16 @@ import { isTransition, type TraceEvent } from "../../playback/trace-event.ts";
  * wave, the messages sent in the previous wave arrive, and their receivers react and send new
  * messages. Each node's events keep their order.
  */
-export function toWaves(order: readonly OrderedEvent[]): OrderedEvent[][] {
+export function toWaves(orderedEvents: readonly OrderedEvent[]): OrderedEvent[][] {
   const waves: OrderedEvent[][] = [];
   const waveOfEvent = new Map<OrderedEvent | null, number>();
   const waveOfNode = new Map<NodeId, number>();
   let minWave = 0;
-  for (const one of order) {
-    const { event, partner } = one;
+  for (const one of orderedEvents) {
+    const { event, matchingEvent } = one;
     const startsWave = hasOutsideCause(event) && !isConcurrentTimeout(event, waves.at(-1) ?? []);
     if (startsWave) minWave = waves.length;
-    const sendWave = event.fact.kind === "receive" ? waveOfEvent.get(partner) : undefined;
+    const sendWave = event.fact.kind === "receive" ? waveOfEvent.get(matchingEvent) : undefined;
     const waveIndex = Math.max(
       waveOfNode.get(event.nodeId) ?? 0,
       sendWave === undefined ? minWave : sendWave + 1,

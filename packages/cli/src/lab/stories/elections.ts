@@ -22,7 +22,7 @@ export const splitVote: Story = {
   question: "What if two candidates ask for votes at the same time?",
   title: "two candidates tie, and neither wins",
   rule: "Each node votes at most once per term, so a tie elects no leader. Election timeouts are randomized, so the next election rarely ties again.",
-  read: "Raft §5.2",
+  furtherReading: "Raft §5.2",
   async play(lab) {
     await lab.begin({ voters: 4 });
     lab.say(
@@ -87,7 +87,7 @@ export const outdatedCandidate: Story = {
   question: "Can a node that lacks a committed write be elected?",
   title: "a candidate with an outdated log cannot win",
   rule: "A node votes only for a candidate whose log is at least as up to date as its own. A committed entry is stored on a majority, so every election winner has it. An uncommitted entry is overwritten if it conflicts with the new leader's log.",
-  read: "Raft §5.4.1",
+  furtherReading: "Raft §5.4.1",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 5 });
     await lab.caption(
@@ -134,7 +134,7 @@ export const slowLink: Story = {
   question: "Can a node with a bad link depose a healthy leader?",
   title: "a follower on a slow link does not disrupt the leader",
   rule: "PreVote: a node that times out starts a new term only after a majority has said that it would vote for it. A node that still hears from a leader says no. Only a leadership transfer skips the pre-vote.",
-  read: "§9.6 and §4.2.3 of the dissertation",
+  furtherReading: "§9.6 and §4.2.3 of the dissertation",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 3, preVotes: "shown" });
     const term = lab.node("n1").currentTerm;

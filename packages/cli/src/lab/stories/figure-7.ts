@@ -19,7 +19,7 @@ export const figure7: Story = {
   question: "How does a new leader repair logs that differ?",
   title: "a new leader repairs six divergent logs",
   rule: "Each AppendEntries carries the index and term of the preceding entry, and a follower that lacks that entry rejects it. The leader backs up until the logs match, then overwrites the rest of the follower's log. A leader only ever appends to its own log.",
-  read: "Raft §5.3 and Figure 7",
+  furtherReading: "Raft §5.3 and Figure 7",
   async play(lab) {
     await lab.begin({
       voters: 7,

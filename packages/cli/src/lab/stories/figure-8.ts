@@ -176,7 +176,7 @@ export const figure8: Story = {
   question: "Is an entry safe as soon as a majority has it?",
   title: "an entry on a majority can still be overwritten",
   rule: "A leader commits by counting replicas only for entries of its own term. Entries from earlier terms are committed indirectly, when a later entry commits.",
-  read: "Raft §5.4.2 and Figure 8",
+  furtherReading: "Raft §5.4.2 and Figure 8",
   async play(lab) {
     await playStepsAToC(lab);
     await playStepD(lab);

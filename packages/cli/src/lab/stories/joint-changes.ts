@@ -58,14 +58,14 @@ export const jointConsensus: Story = {
   question: "How do the members change while writes go on?",
   title: "membership changes while the cluster serves writes",
   rule: `A node uses the latest configuration in its log, committed or not. Under old+new, neither the old voters nor the new can decide alone. ${SPLIT_BRAIN_NOTE}`,
-  read: "Raft §6 and Figure 11",
+  furtherReading: "Raft §6 and Figure 11",
   async play(lab) {
     const { client, index, requestChange } = await prepareChange(lab);
     lab.say(`We let old+new (entry ${index}) reach only n4. Meanwhile, a client writes x=2.`);
     await lab.caption(
       "n1 appends C_old,new, and we let it reach only n4. A configuration counts as soon as it is in a log. n1 and n4 are a majority of C_new, but not of C_old, so it is not committed.",
     );
-    const gateOpeners = await Promise.all(
+    const unblockFunctions = await Promise.all(
       ["n2", "n3"].map((peer) => lab.gate("n1", { message: "AppendEntries", peer, index })),
     );
     const changeOutcome = requestChange();
@@ -89,7 +89,7 @@ export const jointConsensus: Story = {
     await lab.caption(
       "Now the entries reach n2 and n3 too. With both majorities, n1 commits them, and appends C_new. Once a majority of C_new has that, the change is done, and n3 retires.",
     );
-    for (const open of gateOpeners) await open();
+    for (const unblock of unblockFunctions) await unblock();
     await untilVoters(lab, "n1", NEW_VOTERS);
     await lab.quoteNodeEvent("n3", "retired");
     await lab.showLogs();
@@ -204,7 +204,7 @@ export const CHANGE_CRASH_STORIES: readonly Story[] = CRASH_POINTS.map((crash, a
   title: `the leader crashes ${crash.when}`,
   question: crash.question,
   rule: `The log records how far a membership change has got. A new leader without old+new keeps the old configuration, and one with old+new completes the change. Once the new configuration commits, only its voters elect leaders. So the old and the new voters can never both decide alone. ${SPLIT_BRAIN_NOTE}`,
-  read: "Raft §6 and Figure 11",
+  furtherReading: "Raft §6 and Figure 11",
   async play(lab) {
     const change = await prepareChange(lab);
     await lab.caption(inPaperTerms(`We ask n1 for the change. It crashes ${crash.when}.`));

@@ -37,7 +37,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
     title: "the leader crashes before it receives a write",
     question: "What if the leader dies before it handles a write?",
     rule: `A write takes effect only once it is committed; until then it can be lost. A client that gets no reply therefore retries with the next leader, which is safe however far the first attempt got. ${EXACTLY_ONCE_EXPLANATION}`,
-    read: "Raft §8",
+    furtherReading: "Raft §8",
     caption: "A client sends x=2. n1 crashes just before it handles the request.",
     voters: 3,
     entrySurvives: false,
@@ -57,7 +57,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
     title: "the leader crashes with a write only in its own log",
     question: "What if only the dead leader has the write?",
     rule: "A write is acknowledged only after a majority has stored it, because until then it can be lost with the leader. An uncommitted entry is overwritten if it conflicts with the next leader's log. That is harmless: no client was told that it succeeded.",
-    read: "Raft §5.3",
+    furtherReading: "Raft §5.3",
     caption:
       "A client sends x=2. n1 stores it, but its messages to the followers are lost. Then it crashes.",
     voters: 3,
@@ -77,7 +77,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
     title: "the leader crashes with a write replicated but not committed",
     question: "What if every node has the write, but it is uncommitted?",
     rule: `A new leader keeps its whole log, because it cannot know which entries its predecessor committed. But it must not commit an entry from an earlier term by counting replicas: in general, a node whose last entry has a higher term could still win and overwrite it (see the story figure-8). So the leader appends a no-op. Once a majority has stored the no-op, no node without it can win, so it commits, and every earlier entry with it. ${EXACTLY_ONCE_EXPLANATION}`,
-    read: "Raft §5.4.2 and §8",
+    furtherReading: "Raft §5.4.2 and §8",
     caption:
       "A client sends x=2. Every node stores it, but the followers' replies are lost, so n1 cannot commit it. Then n1 crashes.",
     voters: 3,
@@ -100,7 +100,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
     title: "the leader crashes with a write on only some followers",
     question: "What if only some followers have the write?",
     rule: `A node votes only for a candidate whose log is at least as up to date as its own. Here every majority includes a node that has the entry, so only a candidate that has it can win. ${EXACTLY_ONCE_EXPLANATION}`,
-    read: "Raft §5.4.1",
+    furtherReading: "Raft §5.4.1",
     caption:
       "A client sends x=2. It reaches n2 and n3, but not n4 or n5. n1 crashes before any reply reaches it, so nothing is committed.",
     voters: 5,
@@ -123,7 +123,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
     title: "the leader crashes before it announces a commit",
     question: "What if only the dead leader knew of the commit?",
     rule: `A leader commits an entry of its own term once a majority has stored it. Every later leader has that entry, even if it never learned of the commit: it needs votes from a majority, and at least one of those voters has the entry and rejects any candidate without it. ${EXACTLY_ONCE_EXPLANATION}`,
-    read: "Raft §5.4.3",
+    furtherReading: "Raft §5.4.3",
     caption:
       "A client sends x=2. Every node stores it, and n1 commits it. But n1 crashes before that news reaches the followers or the client.",
     voters: 3,
@@ -148,7 +148,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
     title: "the leader crashes just before it replies to the client",
     question: "If the reply is lost, does the retry write twice?",
     rule: EXACTLY_ONCE_EXPLANATION,
-    read: "Raft §8, and §6.3 of the dissertation",
+    furtherReading: "Raft §8, and §6.3 of the dissertation",
     caption:
       "A client sends x=2. Every node stores, commits and applies it. But n1 crashes before its reply reaches the client.",
     voters: 3,

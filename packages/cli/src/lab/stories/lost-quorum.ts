@@ -31,7 +31,7 @@ export const lostQuorum: Story = {
   question: "What if a majority of the nodes is lost for good?",
   title: "two of three nodes are lost, and the survivor founds a new lineage",
   rule: "A committed entry is safe only while a majority keeps its disks. Beyond that, Raft cannot go on, and a recovery is a decision to accept losses. So it starts a new lineage, which the old members and their clients can tell from the old one.",
-  read: "docs/guides/recovery.md",
+  furtherReading: "docs/guides/recovery.md",
   async play(lab) {
     await startIdleCluster(lab, { voters: 3, spares: 2, preVotes: "hidden" });
     const prematurePlan = await planRecoveryOrError(lab);

@@ -19,7 +19,7 @@ export const naiveChange: Story = {
   question: "Why not switch to the new members in one step?",
   title: "going from three nodes to five in one step elects two leaders",
   rule: "Joint consensus: between the old configuration and the new comes a joint one, in which elections and commits need a majority of both.",
-  read: "Raft §6 and Figure 10",
+  furtherReading: "Raft §6 and Figure 10",
   async play(lab) {
     const [afterSwitch, afterElections] = await lab.simulate({
       name: "naive-change",
@@ -95,7 +95,7 @@ export const learner: Story = {
   question: "How does a new node join without holding up writes?",
   title: "a new node catches up before it votes",
   rule: "A new member catches up on the log before it gets a vote, so that commits never have to wait for it.",
-  read: "§4.2.1 of the dissertation",
+  furtherReading: "§4.2.1 of the dissertation",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 3, spares: 1 });
     lab.say(
@@ -140,7 +140,7 @@ export const removeLeader: Story = {
   question: "Can the leader remove itself?",
   title: "the leader removes itself",
   rule: "A leader that is not in the new configuration keeps leading until that configuration commits, and then retires. It stays to finish replicating the entry, but does not count itself toward the majority, because its copy leaves the cluster with it.",
-  read: "Raft §6, and §4.2.2 of the dissertation",
+  furtherReading: "Raft §6, and §4.2.2 of the dissertation",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 3 });
     const newConfigIndex = (await nextLogIndex(lab)) + 1;
@@ -190,7 +190,7 @@ export const removedServer: Story = {
   question: "Can a removed node disturb the cluster?",
   title: "a removed node does not know that it was removed",
   rule: "A node that is hearing from a leader grants no pre-votes and ignores vote requests, except during a leadership transfer. Otherwise a removed node could keep starting higher terms, deposing the leader each time. A node retires once it learns of its removal.",
-  read: "Raft §6, and §4.2.3 of the dissertation",
+  furtherReading: "Raft §6, and §4.2.3 of the dissertation",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 4, preVotes: "shown" });
     const term = lab.node("n1").currentTerm;

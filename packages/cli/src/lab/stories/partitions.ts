@@ -81,7 +81,7 @@ export const splitBrain: Story = {
   question: "Can there be two leaders, and whose writes count?",
   title: "two leaders, but only one can commit",
   rule: "Committing takes a majority, and at most one side of a partition has one. Any node that sees a higher term becomes a follower.",
-  read: "Raft §5.1 and §5.3",
+  furtherReading: "Raft §5.1 and §5.3",
   async play(lab) {
     await startIdleCluster(lab, { voters: 5, longTimeoutNode: "n1" });
     await lab.showLogs();
@@ -96,7 +96,8 @@ export const tour: Story = {
   question: "How does Raft survive failures?",
   title: "failover, split brain and log repair on a temporary five-node cluster",
   rule: splitBrain.rule,
-  read: "quorate lab list shows more stories, and quorate dash lets you break your own cluster.",
+  furtherReading:
+    "quorate lab list shows more stories, and quorate dash lets you break your own cluster.",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 5, longTimeoutNode: "n1" }, "n5");
     lab.say("The leader appends each write to its log and replicates it to the followers.");
@@ -124,7 +125,7 @@ export const staleRead: Story = {
   question: "Can a deposed leader answer a read with an old value?",
   title: "a deposed leader must not serve stale reads",
   rule: "Before it serves a read, a leader confirms with a majority that it is still leader. A new leader first commits its no-op, to learn which entries are committed. A follower gets the read index from its leader.",
-  read: "Raft §8, and §6.4 of the dissertation",
+  furtherReading: "Raft §8, and §6.4 of the dissertation",
   async play(lab) {
     await startIdleCluster(lab, { voters: 3, longTimeoutNode: "n1" });
     lab.say(`n1 is partitioned. The other two nodes elect n2 and commit x=2. ${LONG_TIMEOUT_NOTE}`);
@@ -179,7 +180,7 @@ export const evenCluster: Story = {
   question: "Why is half of the nodes not enough to elect a leader?",
   title: "half is not a majority",
   rule: "A majority is more than half, so any two majorities share a node. If half were enough, both sides could elect a leader and commit different writes. A cluster of even size tolerates no more failures than one with a node fewer.",
-  read: "quorate status --plan, for your cluster; Raft §2 and §5.2",
+  furtherReading: "quorate status --plan, for your cluster; Raft §2 and §5.2",
   async play(lab) {
     await startIdleCluster(lab, { voters: 2, preVotes: "shown" });
     lab.say(
@@ -220,7 +221,7 @@ export const minority: Story = {
   question: "What do clients get when most nodes are down?",
   title: "a minority rejects requests to stay consistent",
   rule: "Writes and linearizable reads need a majority. An isolated node cannot know whether the others have crashed or are continuing without it.",
-  read: "Raft §2 and §8",
+  furtherReading: "Raft §2 and §8",
   async play(lab) {
     await startIdleCluster(lab, { voters: 3, preVotes: "hidden" });
     lab.say("We kill n2 and n3. Only n1 is left: 1 of 3 nodes.");

@@ -27,7 +27,7 @@ export const compaction: Story = {
   question: "Why does the log not grow forever?",
   title: "a snapshot replaces the start of the log",
   rule: "Each node snapshots its applied state independently. The snapshot records the index and term of its last entry, and the configuration, so that the log can continue from there.",
-  read: "Raft §7 and Figure 12",
+  furtherReading: "Raft §7 and Figure 12",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 3, flags: FREQUENT_SNAPSHOT_FLAGS });
     await lab.showLogs();
@@ -82,7 +82,7 @@ export const farBehind: Story = {
   question: "What if a follower needs entries that were discarded?",
   title: "a follower needs entries that the leader has compacted",
   rule: "InstallSnapshot: the leader sends its snapshot in chunks, each with its offset in the file, and marks the last one as done. The follower keeps only those log entries that follow the snapshot and are consistent with it.",
-  read: "Raft §7 and Figure 13",
+  furtherReading: "Raft §7 and Figure 13",
   async play(lab) {
     const client = await startIdleCluster(lab, {
       voters: 3,

@@ -47,11 +47,11 @@ export type Ownership = "ours" | "foreign" | "unknown";
 
 /** @throws CommandError `failed` if the files cannot be read. */
 export function detectOwnership(folder: string, clusterId: ClusterId): Ownership {
-  const id = basename(folder);
+  const nodeId = basename(folder);
   const database = readPart(join(folder, "data", "raft.db"), 0, DATABASE_HEAD_BYTES);
   // One row holds the cluster id followed by the node id. SQLite stores a row's strings verbatim
   // and back to back, so a search of the raw bytes finds them.
-  if (database?.includes(clusterId + id) === true) return "ours";
+  if (database?.includes(clusterId + nodeId) === true) return "ours";
   if (database?.toString("latin1", 0, SQLITE_MAGIC.length) === SQLITE_MAGIC) return "foreign";
   // A node writes its whole configuration to its log at every start.
   const log = readPart(nodeLogPath(folder), 0, LOG_HEAD_BYTES);

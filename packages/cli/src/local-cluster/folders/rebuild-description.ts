@@ -107,7 +107,7 @@ function wasRemoved(nodeDirectory: string): boolean {
  * it logs its configuration, which lists all members. Returns null if no log file has such a
  * record.
  */
-function rebuildDescription(folder: string, name: string): StoredCluster | null {
+function rebuildClusterFile(folder: string, name: string): StoredCluster | null {
   const nodesFolder = join(folder, "nodes");
   const ids = listFolder(nodesFolder);
   const startRecords = ids
@@ -144,10 +144,10 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
  */
 export function readOrRebuildClusterFile(folder: string, name: string): StoredCluster | null {
   try {
-    return readStoredCluster(folder, name) ?? rebuildDescription(folder, name);
+    return readStoredCluster(folder, name) ?? rebuildClusterFile(folder, name);
   } catch (error) {
     if (!(error instanceof DamagedFileError)) throw error;
-    const rebuilt = rebuildDescription(folder, name);
+    const rebuilt = rebuildClusterFile(folder, name);
     if (rebuilt === null) throw cannotRebuildError(folder, name, error);
     return rebuilt;
   }
@@ -160,14 +160,14 @@ function cannotRebuildError(
   damage: DamagedFileError,
 ): DamagedFileError {
   const hasNodes = listFolder(join(folder, "nodes")).length > 0;
-  const descriptionPath = join(folder, "cluster.json");
+  const clusterFilePath = join(folder, "cluster.json");
   return new DamagedFileError("failed", damage.message, {
     why: [
       ...damage.why,
       hasNodes ? "it cannot be rebuilt from the nodes' logs" : "its folder contains no nodes",
     ],
     try: hasNodes
-      ? [`restore ${descriptionPath} from a backup`]
+      ? [`restore ${clusterFilePath} from a backup`]
       : [
           `quorate up --name ${name} --dir FOLDER   (if its nodes are elsewhere)`,
           `quorate down --purge --name ${name}   (there is no data here)`,

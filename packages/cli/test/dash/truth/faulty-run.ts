@@ -25,7 +25,7 @@ export class FaultyRun {
   readonly real: TracedCluster;
   readonly entries: Map<string, TrueEntry> = new Map();
   readonly reads: { readonly id: NodeId; readonly read: Read }[] = [];
-  readonly #follower = new TraceTailer(() => this.real.nowMs, { isWhole: true });
+  readonly #follower = new TraceTailer(() => this.real.nowMs, { keepsWholeTrace: true });
   #minority: readonly NodeId[] = [];
   #revision = 0;
   #serial = 0;
@@ -82,7 +82,7 @@ export class FaultyRun {
     const { records, entryAt } = this.#follower;
     const events = records.flatMap((record) => record.detailedEvents.slice(-200));
     events.sort((one, other) => one.atMs - other.atMs);
-    const cut = { state: "cut", delayMs: null, lossRate: 0, perSecond: null } as const;
+    const cut = { state: "cut", delayMs: null, lossRate: 0, messagesPerSecond: null } as const;
     const linkOf = (from: NodeId, to: NodeId): SceneLink[] =>
       this.isCut(from, to) ? [{ from, to, ...cut }] : [];
     return buildLiveFrame(

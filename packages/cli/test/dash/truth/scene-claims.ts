@@ -96,7 +96,7 @@ export function outcomeOf(
 
 /** The nodes whose votes, copies or confirmations have really reached `id` in its current term. */
 export function supportersOf(
-  { of, index = 0 }: Pick<Tally, "of" | "index">,
+  { counted, index = 0 }: Pick<Tally, "counted" | "index">,
   id: NodeId,
   run: FaultyRun,
 ): NodeId[] {
@@ -110,12 +110,12 @@ export function supportersOf(
       );
     }
     if (message.term !== currentTerm) return false;
-    if (of === "votes") return message.type === "RequestVoteReply" && message.voteGranted;
+    if (counted === "votes") return message.type === "RequestVoteReply" && message.voteGranted;
     if (message.type === "InstallSnapshotReply") {
-      return of === "copies" && message.lastIncludedIndex >= index;
+      return counted === "copies" && message.lastIncludedIndex >= index;
     }
     if (message.type !== "AppendEntriesReply") return false;
-    return of === "copies" ? message.matchIndex >= index : message.round >= round;
+    return counted === "copies" ? message.matchIndex >= index : message.round >= round;
   };
   const others = run.real.deliveries.filter(({ to, message }) => to === id && supports(message));
   return [...new Set(others.map(({ from }) => from)), ...(durableIndex >= index ? [id] : [])];

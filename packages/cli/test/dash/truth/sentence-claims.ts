@@ -55,7 +55,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       configuration: { voters },
     } = run.now(id);
     const index = heldBy(run, id, name).at(-1)?.index ?? 0;
-    const known = supportersOf({ of: "copies", index }, id, run).filter((one) =>
+    const known = supportersOf({ counted: "copies", index }, id, run).filter((one) =>
       voters.includes(one),
     );
     return (
@@ -147,7 +147,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     run.now(id).configuration.learners.includes(added),
   "NODE appends C_old,new.* # cop(?:y|ies) in C_old .* and # in C_new": (run, id, inOld, inNew) => {
     const { configuration, configurationIndex: index } = run.now(id);
-    const known = supportersOf({ of: "copies", index }, id, run);
+    const known = supportersOf({ counted: "copies", index }, id, run);
     const counts = [configuration.votersOutgoing, configuration.voters].map(
       (group) => group.filter((one) => known.includes(one)).length,
     );

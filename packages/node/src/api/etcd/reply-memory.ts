@@ -75,17 +75,17 @@ export class ReplyMemory {
       this.#reservation = call.account.reserve("replies", bytes, resolve);
       if (this.#reservation.isGranted) resolve(null);
       const stopListening = call.onEnd(() => resolve(null));
-      const shortfall = await promise;
+      const refusal = await promise;
       stopListening();
       if (call.isEnded) throw timedOutError();
-      if (shortfall === null) break;
-      const isTooLarge = shortfall.code === "tooLarge";
+      if (refusal === null) break;
+      const isTooLarge = refusal.code === "tooLarge";
       if (bytes <= call.account.attainableBytes && clientReadProgress() !== progressBefore) {
         continue;
       }
       // Clients retry after `ResourceExhausted`, so a reply that can never fit gets another code.
       const code = isTooLarge ? Code.invalidArgument : Code.resourceExhausted;
-      throw new EtcdError(code, `quorate: ${shortfall.message}`);
+      throw new EtcdError(code, `quorate: ${refusal.message}`);
     }
     this.#reservedBytes = bytes;
   }

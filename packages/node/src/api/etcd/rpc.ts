@@ -71,14 +71,14 @@ export interface Call {
    */
   onEnd(listener: () => void): () => void;
   /** Reports that this lock or election call has written its key, and now waits for other clients. */
-  noteWaiting(): void;
+  noteWaitingForLock(): void;
   readonly encoding: "grpc" | "json";
   /**
    * Sends the next part of a unary reply. It is meant for handlers that do their own encoding and
    * memory accounting. The last part ends the call. `onSent` is called once `bytes` are no longer
    * needed, even if the client has gone.
    */
-  sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void;
+  sendReplyPart(bytes: Buffer, isLast: boolean, onSent: () => void): void;
 }
 
 /** The responses of a streaming call. */

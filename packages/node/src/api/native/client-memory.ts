@@ -33,7 +33,7 @@ const FAIL_FAST_MS = 1000;
 /**
  * How much input a socket may buffer while reading is paused. `mayPauseReading` limits the number
  * of paused connections, so that their buffers total at most an eighth of the memory pool
- * `budget.users`.
+ * `budget.authenticatedPool`.
  */
 const PAUSED_INPUT_MAX_BYTES: number = 160 * 1024;
 
@@ -70,13 +70,13 @@ export class ClientMemory implements CallerMemory {
   }
 
   /** The most memory that a single request can be granted. */
-  get largestBytes(): number {
-    return this.account.largestBytes;
+  get maxReservationBytes(): number {
+    return this.account.maxReservationBytes;
   }
 
   /** Whether the node may stop reading the socket until there is memory for an incoming frame. */
   get mayPauseReading(): boolean {
-    const { waitingCount, capacityBytes } = this.#options.budget.users;
+    const { waitingCount, capacityBytes } = this.#options.budget.authenticatedPool;
     return this.#waitMaxMs() === null && waitingCount * PAUSED_INPUT_MAX_BYTES <= capacityBytes / 8;
   }
 
@@ -100,13 +100,13 @@ export class ClientMemory implements CallerMemory {
   reserve(
     use: MemoryUse,
     bytes: number,
-    done: (shortfall: MemoryRefusal | null) => void,
+    done: (refusal: MemoryRefusal | null) => void,
     isEssential = false,
   ): Reservation {
     const { clock } = this.#options;
-    const onDecided = (shortfall: MemoryRefusal | null): void => {
-      if (shortfall !== null) this.noteRefusal();
-      done(shortfall);
+    const onDecided = (refusal: MemoryRefusal | null): void => {
+      if (refusal !== null) this.noteRefusal();
+      done(refusal);
     };
     const reservation = this.account.reserve(use, bytes, onDecided, isEssential);
     const waitMs = reservation.isGranted ? null : this.#waitMaxMs();
@@ -160,15 +160,15 @@ export class ClientMemory implements CallerMemory {
 export class MemoryWait {
   readonly #memory: Pick<Account, "reserve">;
   readonly #use: MemoryUse;
-  readonly #wake: (shortfall: MemoryRefusal | null) => void;
+  readonly #wake: (refusal: MemoryRefusal | null) => void;
   #reservation: Reservation | null = null;
   #reservedBytes = 0;
-  #shortfall: MemoryRefusal | null = null;
+  #refusal: MemoryRefusal | null = null;
 
   constructor(
     memory: Pick<Account, "reserve">,
     use: MemoryUse,
-    wake: (shortfall: MemoryRefusal | null) => void,
+    wake: (refusal: MemoryRefusal | null) => void,
   ) {
     this.#memory = memory;
     this.#use = use;
@@ -179,11 +179,11 @@ export class MemoryWait {
   requestMemory(bytes: number): "granted" | "wait" | MemoryRefusal {
     if (this.#reservation?.isGranted === true && bytes > 2 * this.#reservedBytes) this.cancel();
     if (this.#reservation === null) this.#reservedBytes = bytes;
-    this.#reservation ??= this.#memory.reserve(this.#use, bytes, (shortfall) => {
-      this.#shortfall = shortfall;
-      this.#wake(shortfall);
+    this.#reservation ??= this.#memory.reserve(this.#use, bytes, (refusal) => {
+      this.#refusal = refusal;
+      this.#wake(refusal);
     });
-    const result = this.#shortfall ?? (this.#reservation.isGranted ? "granted" : "wait");
+    const result = this.#refusal ?? (this.#reservation.isGranted ? "granted" : "wait");
     if (result !== "wait") this.cancel();
     return result;
   }
@@ -191,6 +191,6 @@ export class MemoryWait {
   cancel(): void {
     this.#reservation?.release();
     this.#reservation = null;
-    this.#shortfall = null;
+    this.#refusal = null;
   }
 }

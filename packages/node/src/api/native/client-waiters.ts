@@ -16,7 +16,7 @@ export function isLongPoll(request: ClientRequest): boolean {
  */
 export class ClientWaiters {
   readonly #memory: CallerMemory;
-  readonly #open = new Map<RequestId, { isCancelled: boolean; onCancel?: () => void }>();
+  readonly #waiters = new Map<RequestId, { isCancelled: boolean; onCancel?: () => void }>();
 
   constructor(memory: CallerMemory) {
     this.#memory = memory;
@@ -27,34 +27,34 @@ export class ClientWaiters {
    * refused.
    */
   admit(request: ClientRequest): Refusal | null {
-    if (this.#open.has(request.requestId)) {
+    if (this.#waiters.has(request.requestId)) {
       return { code: "invalid", message: "another waiting query has this request id" };
     }
-    const shortfall = this.#memory.tryCharge("waiters", pendingBytes(request));
-    if (shortfall === null) this.#open.set(request.requestId, { isCancelled: false });
-    return shortfall;
+    const refusal = this.#memory.tryCharge("waiters", pendingBytes(request));
+    if (refusal === null) this.#waiters.set(request.requestId, { isCancelled: false });
+    return refusal;
   }
 
   end(request: ClientRequest): void {
-    if (this.#open.delete(request.requestId)) {
+    if (this.#waiters.delete(request.requestId)) {
       this.#memory.release("waiters", pendingBytes(request));
     }
   }
 
   onCancel(requestId: RequestId, listener: () => void): void {
-    const waiter = this.#open.get(requestId);
+    const waiter = this.#waiters.get(requestId);
     if (waiter?.isCancelled === false) waiter.onCancel = listener;
     else listener();
   }
 
   cancel(requestId: RequestId): void {
-    const waiter = this.#open.get(requestId);
+    const waiter = this.#waiters.get(requestId);
     if (waiter === undefined) return;
     waiter.isCancelled = true;
     waiter.onCancel?.();
   }
 
   close(): void {
-    for (const requestId of this.#open.keys()) this.cancel(requestId);
+    for (const requestId of this.#waiters.keys()) this.cancel(requestId);
   }
 }

@@ -132,7 +132,7 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   /** Call when the connection has drained. */
-  drained(): void {
+  onDrain(): void {
     if (this.#readyWatchIds.size > 0) this.#options.scheduler.add(this);
   }
 
@@ -168,9 +168,9 @@ export class ClientWatches implements WatchSink, ReplySource {
    * caller ends a watch with it.
    */
   #requestMemory(): "granted" | "wait" | Refusal {
-    const { account, largestBytes } = this.#options.memory;
+    const { account, maxReservationBytes } = this.#options.memory;
     if (account.isClosed) return "wait";
-    const bytes = Math.min(MESSAGE_RESERVE_BYTES, largestBytes / 16);
+    const bytes = Math.min(MESSAGE_RESERVE_BYTES, maxReservationBytes / 16);
     if (account.hasRoom("replies", bytes)) {
       this.#memoryWait.cancel();
       return "granted";

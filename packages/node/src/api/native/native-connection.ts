@@ -93,7 +93,7 @@ export class NativeConnection implements ConnectionHandlers {
   readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
   readonly #requestTimer: RequestTimer | null;
-  readonly #waiters: ClientWaiters;
+  readonly #longPolls: ClientWaiters;
   readonly #watches: ClientWatches;
   readonly #subscriptions: ClientSubscriptions;
   readonly #context: RequestContext & { allowsForwarding: boolean };
@@ -138,14 +138,14 @@ export class NativeConnection implements ConnectionHandlers {
     this.#gate = gate;
     const memory = clients.add(connection, budgetOwner(gate.caller, service.access.policy));
     this.#memory = memory;
-    this.#waiters = new ClientWaiters(memory);
+    this.#longPolls = new ClientWaiters(memory);
     this.admission = this.#createAdmission();
     this.#replies = this.#createReplyQueue();
     const context = {
       get caller() {
         return gate.caller;
       },
-      sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
+      mayShareLogEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
       allowsForwarding: false,
       onHistoryUpdate: (update: HistoryUpdate) => {
         if (capabilities.includes(HISTORY_CAPABILITY)) connection.send(update);
@@ -153,7 +153,7 @@ export class NativeConnection implements ConnectionHandlers {
       memory,
       whenWritable: (request: ClientRequest, build: () => void) =>
         this.#replies.whenWritable(request, () => this.#runRead(request, build)),
-      onCancel: this.#waiters.onCancel.bind(this.#waiters),
+      onCancel: this.#longPolls.onCancel.bind(this.#longPolls),
       holdLaterRequests: () => gate.hold(),
     };
     this.#context = context;
@@ -245,7 +245,7 @@ export class NativeConnection implements ConnectionHandlers {
       case "Cancel":
         this.#subscriptions.cancel(request.requestId);
         this.#watches.cancel(request.requestId);
-        this.#waiters.cancel(request.requestId);
+        this.#longPolls.cancel(request.requestId);
         this.#replies.cancel(request.requestId);
         this.#requestTimer?.end(request.requestId, "cancelled");
         break;
@@ -279,7 +279,7 @@ export class NativeConnection implements ConnectionHandlers {
     // Subscriptions go first, or a steady flow of large replies would starve them.
     this.#subscriptions.onDrain();
     this.#replies.onDrain();
-    this.#watches.drained();
+    this.#watches.onDrain();
   }
 
   onClose(): void {
@@ -287,7 +287,7 @@ export class NativeConnection implements ConnectionHandlers {
     this.admission.close();
     this.#replies.close();
     this.#watches.close();
-    this.#waiters.close();
+    this.#longPolls.close();
     this.#options.service.release(this.#context);
     this.#subscriptions.close();
     this.#gate.close();
@@ -297,14 +297,14 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   #acceptLongPoll(request: QueryRequest): void {
-    const refusal = this.#waiters.admit(request);
+    const refusal = this.#longPolls.admit(request);
     // A long poll is a query that waits until it has an answer. If the memory budget has no room
     // for another waiting query, run this query once without waiting, and refuse it only if it has
     // no answer yet. Otherwise queries that wait forever could block a query that can be answered
     // now.
     if (refusal !== null) return this.#chargeAndHandle({ ...request, waitMs: 0 }, refusal);
     this.#options.service.handle(request, this.#context, (reply) => {
-      this.#waiters.end(request);
+      this.#longPolls.end(request);
       this.#sendReply(request.type, reply);
     });
     // Stop the timer now: as with a stream, the time spent waiting must not count as latency.
@@ -479,7 +479,7 @@ export class NativeConnection implements ConnectionHandlers {
 
   /** Ends a read whose reply will not be built. */
   #dropRead(request: ClientRequest): void {
-    if (isLongPoll(request)) this.#waiters.end(request);
+    if (isLongPoll(request)) this.#longPolls.end(request);
     else this.#finishRequest(pendingBytes(request));
   }
 

@@ -211,7 +211,7 @@ export class ReplyQueue implements ReplySource {
   #bytesToReserve(request: ClientRequest): number {
     const { memory, estimate } = this.#options;
     if (memory.account.hasRoom("replies", READ_REPLY_MAX_BYTES)) return 0;
-    const bytes = Math.min(estimate(request), READ_REPLY_MAX_BYTES, memory.largestBytes / 2);
+    const bytes = Math.min(estimate(request), READ_REPLY_MAX_BYTES, memory.maxReservationBytes / 2);
     return bytes <= SMALL_REPLY_MAX_BYTES ? 0 : bytes;
   }
 

@@ -76,8 +76,8 @@ export class RequestGate {
   readonly #permissionCheck: PermissionCheck;
   /** The permission check for the next large frame, before it is decoded. */
   readonly #largeFrameCheck: PermissionCheck;
-  #heldRequests: ClientRequest[] = [];
-  #heldBytes = 0;
+  #queuedRequests: ClientRequest[] = [];
+  #queuedBytes = 0;
   /** The number of {@link hold} calls not yet released. Requests are queued while it is above 0. */
   #holdCount = 0;
   #isDraining = false;
@@ -100,8 +100,8 @@ export class RequestGate {
 
   receive(request: ClientRequest, bodyBytes: number): void {
     if (this.#holdCount === 0 && this.#tryAdmit(request)) return;
-    this.#heldRequests.push(request);
-    this.#heldBytes += bodyBytes;
+    this.#queuedRequests.push(request);
+    this.#queuedBytes += bodyBytes;
     this.#options.chargeQueuedBytes(bodyBytes);
   }
 
@@ -139,7 +139,7 @@ export class RequestGate {
 
   close(): void {
     this.#cancelLoginTimer();
-    this.#heldRequests = [];
+    this.#queuedRequests = [];
   }
 
   #updateLoginTimer(): void {
@@ -169,18 +169,18 @@ export class RequestGate {
 
   #drain(): void {
     const { connection, onQueueingChanged, chargeQueuedBytes } = this.#options;
-    if (this.#holdCount === 0 && this.#heldBytes > 0) {
-      chargeQueuedBytes(-this.#heldBytes);
-      this.#heldBytes = 0;
+    if (this.#holdCount === 0 && this.#queuedBytes > 0) {
+      chargeQueuedBytes(-this.#queuedBytes);
+      this.#queuedBytes = 0;
     }
     this.#isDraining = true;
     let admitted = 0;
-    for (const request of this.#heldRequests) {
+    for (const request of this.#queuedRequests) {
       if (this.#holdCount > 0 || !connection.isOpen || !this.#tryAdmit(request)) break;
       admitted += 1;
     }
     this.#isDraining = false;
-    this.#heldRequests.splice(0, admitted);
+    this.#queuedRequests.splice(0, admitted);
     if (this.#holdCount > 0) return;
     this.#permissionCheck.reset();
     onQueueingChanged();

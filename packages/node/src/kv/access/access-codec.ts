@@ -118,7 +118,7 @@ class FieldWriter {
   }
 
   finish(): Uint8Array {
-    return this.#block.takeBody();
+    return this.#block.body();
   }
 
   #u16(value: number): void {

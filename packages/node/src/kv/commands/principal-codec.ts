@@ -3,7 +3,7 @@ import { DecodeError, decodePrincipals, encodePrincipals } from "@quorate/wire";
 import { type Allocate, invalid } from "./command-parts.ts";
 import { readUint32 } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
-import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
+import { TIME_PREFIX_BYTES, TIMED_VERSION } from "./time-codec.ts";
 
 /*
  * Version 5 of the command encoding wraps a command of version 2, 3 or 4, and adds its principals:
@@ -105,7 +105,7 @@ export function decodeWithPrincipals(
  * and its principals.
  */
 export function commandOffset(data: Uint8Array): number {
-  const versionOffset = data[0] === TIMED_VERSION ? TIME_BYTES : 0;
+  const versionOffset = data[0] === TIMED_VERSION ? TIME_PREFIX_BYTES : 0;
   if (data[versionOffset] !== PRINCIPALS_VERSION) return versionOffset;
   const countOffset = versionOffset + HEADER_BYTES + readUint32(data, versionOffset + 2);
   return countOffset + 4 + 2 * readUint32(data, countOffset);

@@ -10,7 +10,7 @@ import type { DecodedCommand } from "./kv-command.ts";
  *   u8 format version (6) | u8 (always 1) | u48 time in ms since 1970 | the inner command
  */
 export const TIMED_VERSION = 6;
-export const TIME_BYTES = 8;
+export const TIME_PREFIX_BYTES = 8;
 
 /**
  * Encodes a command with its time as a prefix. To avoid a copy, `allocate` reserves room for the
@@ -22,15 +22,15 @@ export const TIME_BYTES = 8;
 export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Array): Uint8Array {
   let data!: Uint8Array;
   const command = encode((sizeBytes) => {
-    data = unclearedBytes(TIME_BYTES + sizeBytes);
-    return data.subarray(TIME_BYTES);
+    data = unclearedBytes(TIME_PREFIX_BYTES + sizeBytes);
+    return data.subarray(TIME_PREFIX_BYTES);
   });
   if (data.length > ENTRY_DATA_MAX_BYTES) return command;
   data[0] = TIMED_VERSION;
   data[1] = 1;
   // Clamp the time to the valid range, so that a wrong clock cannot make a write invalid.
   let rest = Math.min(Math.max(1, Math.floor(timeMs)), STAMP_TIME_MAX_MS);
-  for (let at = TIME_BYTES - 1; at >= 2; at--) {
+  for (let at = TIME_PREFIX_BYTES - 1; at >= 2; at--) {
     data[at] = rest % 256;
     rest = Math.floor(rest / 256);
   }
@@ -42,7 +42,7 @@ export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Ar
  * Null if the command has no valid time prefix.
  */
 export function wallClockOf(data: Uint8Array): number | null {
-  if (data[0] !== TIMED_VERSION || data[1] !== 1 || data.length <= TIME_BYTES) return null;
+  if (data[0] !== TIMED_VERSION || data[1] !== 1 || data.length <= TIME_PREFIX_BYTES) return null;
   const timeMs = (readUint32(data, 0) & 0xffff) * 2 ** 32 + readUint32(data, 4);
   return timeMs >= 1 && timeMs <= STAMP_TIME_MAX_MS ? timeMs : null;
 }
@@ -57,6 +57,6 @@ export function decodeTimed(
 ): DecodedCommand {
   const proposedAtMs = wallClockOf(data);
   if (proposedAtMs === null) return invalid("the time of the command is malformed");
-  const command = decodeInner(data.subarray(TIME_BYTES));
+  const command = decodeInner(data.subarray(TIME_PREFIX_BYTES));
   return command.kind === "invalid" ? command : Object.assign(command, { proposedAtMs });
 }

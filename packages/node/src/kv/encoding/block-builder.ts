@@ -7,7 +7,7 @@ export class BlockBuilder {
   #bytes: Uint8Array<ArrayBuffer>;
   view: DataView;
   #end = BLOCK_HEADER_BYTES;
-  #blockAt = 0;
+  #blockStart = 0;
 
   constructor(expectedBytes: number) {
     this.#bytes = new Uint8Array(BLOCK_HEADER_BYTES + expectedBytes);
@@ -22,12 +22,12 @@ export class BlockBuilder {
   begin(prefixBytes: number): void {
     this.#end = 0;
     this.reserve(prefixBytes + BLOCK_HEADER_BYTES);
-    this.#blockAt = prefixBytes;
+    this.#blockStart = prefixBytes;
   }
 
   /** Bytes of the records so far. */
   get bodyBytes(): number {
-    return this.#end - this.#blockAt - BLOCK_HEADER_BYTES;
+    return this.#end - this.#blockStart - BLOCK_HEADER_BYTES;
   }
 
   /** Reserves `sizeBytes` more, and returns their offset in `view`. */
@@ -57,17 +57,17 @@ export class BlockBuilder {
   }
 
   /** The records without the block header. Valid until the next block begins. */
-  takeBody(): Uint8Array {
-    return this.#bytes.subarray(this.#blockAt + BLOCK_HEADER_BYTES, this.#end);
+  body(): Uint8Array {
+    return this.#bytes.subarray(this.#blockStart + BLOCK_HEADER_BYTES, this.#end);
   }
 
   /**
    * Fills in the header's length and checksum, and returns the whole block, including the
    * `prefixBytes` reserved by {@link begin}. The result is valid until the next block begins.
    */
-  takeBlock(): Uint8Array {
-    this.view.setUint32(this.#blockAt, this.bodyBytes);
-    this.view.setUint32(this.#blockAt + 4, crc32(this.takeBody()));
+  finishBlock(): Uint8Array {
+    this.view.setUint32(this.#blockStart, this.bodyBytes);
+    this.view.setUint32(this.#blockStart + 4, crc32(this.body()));
     return this.#bytes.subarray(0, this.#end);
   }
 }

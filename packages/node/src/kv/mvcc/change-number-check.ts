@@ -14,7 +14,7 @@ const REVISIONS_PER_CHUNK = 256;
  * changes numbered 2, 0, 1 add those numbers and remove 0, 1, 2. So the hash ends up empty if the
  * numbering is correct.
  */
-export class ChangeNumberCheck {
+export class SubRevisionCheck {
   readonly #firstRevision: number;
   readonly #lastRevision: number;
   readonly #compactRevision: number;

@@ -150,7 +150,7 @@ function mergeSpans(spans: readonly DeletedSpan[]): DeletedSpan[] {
     ) {
       sharedPrefixLength += 1;
     }
-    return { nextSpanIndex: at + 1, sharedPrefixLength: sharedPrefixLength };
+    return { nextSpanIndex: at + 1, sharedPrefixLength };
   });
   const gapsToMerge = new Set(gaps.map(({ nextSpanIndex }) => nextSpanIndex));
   chooseGapsToKeep(gaps, SPANS_MAX / 2, gapsToMerge);

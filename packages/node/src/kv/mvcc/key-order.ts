@@ -8,7 +8,7 @@ import { compareBytes } from "../primitives/compare-bytes.ts";
 export const LEAF_MAX_KEYS = 512;
 
 /**
- * {@link KeyOrder.extentOf} examines at most this many leaves, and assumes that the others are
+ * {@link KeyOrder.sizeBoundsOf} examines at most this many leaves, and assumes that the others are
  * full.
  */
 const MEASURED_LEAVES_MAX = 256;
@@ -112,7 +112,7 @@ export class KeyOrder {
   }
 
   /** Call when a key changes between live and deleted while its slot stays in the leaf. */
-  invalidateLeafCount(key: Uint8Array): void {
+  invalidateTally(key: Uint8Array): void {
     this.#leafAt(this.#leafIndexOf(key)).tally = null;
   }
 
@@ -179,7 +179,7 @@ export class KeyOrder {
   }
 
   /** Measures the range from `key` up to `end` (null: all) without visiting its keys. */
-  extentOf(key: Uint8Array, end: Uint8Array | null): RangeSizeBounds {
+  sizeBoundsOf(key: Uint8Array, end: Uint8Array | null): RangeSizeBounds {
     const firstLeafIndex = this.#leafIndexOf(key);
     const lastLeafIndex = end === null ? this.#leaves.length - 1 : this.#leafIndexOf(end);
     const leaves = Math.max(0, lastLeafIndex - firstLeafIndex + 1);
@@ -195,7 +195,7 @@ export class KeyOrder {
       slots += count;
       liveKeys += Math.min(count, leaf.tally?.liveKeys ?? count);
     }
-    return { leaves, slots, liveKeys: liveKeys };
+    return { leaves, slots, liveKeys };
   }
 
   /** Keys often arrive in ascending order, and can then be appended without a search. */

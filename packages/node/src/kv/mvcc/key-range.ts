@@ -56,7 +56,7 @@ export function visitRange(
 }
 
 /**
- * Like {@link visitRange}, but stops once the store's work counter has reached `endWork`, and
+ * Like {@link visitRange}, but stops once the store's work counter has reached `workLimit`, and
  * returns the rest of the range.
  * Deleted keys stay in the index and do not count toward a request's limit, so even a small request
  * may have to scan many of them. If most keys in a leaf of the index are deleted, this function
@@ -65,7 +65,11 @@ export function visitRange(
  */
 export function visitRangeUntilWorkLimit(
   store: VersionStore,
-  { range, moment, endWork }: { range: KeyRange; moment: RevisionPoint; endWork: number },
+  {
+    range,
+    moment,
+    endWork: workLimit,
+  }: { range: KeyRange; moment: RevisionPoint; endWork: number },
   visit: VersionVisitor,
 ): KeyRange | null {
   if (isOneKey(range)) {
@@ -87,7 +91,7 @@ export function visitRangeUntilWorkLimit(
       const version = store.versionAt(slot, moment);
       if (version === NO_SLOT) absentKeyCount += 1;
       else if (!visit(version)) return false;
-      if (store.work < endWork) continue;
+      if (store.work < workLimit) continue;
       remainingRange = {
         key: keyAfter(store.keyOf(store.newestOf(slot))),
         rangeEnd: range.rangeEnd,

@@ -5,7 +5,7 @@ import type { PairRun } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, storedPairBytes } from "../memory/value-slabs.ts";
 import { damagedSnapshotError } from "../encoding/snapshot-error.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
-import { ChangeNumberCheck } from "./change-number-check.ts";
+import { SubRevisionCheck } from "./change-number-check.ts";
 import { VersionHashInput } from "./version-hash-input.ts";
 import { VERSION_OVERHEAD_BYTES } from "./version-pins.ts";
 import type { SnapshotRows, VersionFields } from "./version-table.ts";
@@ -43,7 +43,7 @@ export interface VersionTotals {
   readonly putBytes: number;
   /**
    * Whether the snapshot lacks some changes of the compact revision. See
-   * {@link ChangeNumberCheck.hasGapsAtCompaction}.
+   * {@link SubRevisionCheck.hasGapsAtCompaction}.
    */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -58,7 +58,7 @@ const OUT_OF_ORDER = "the keys and their versions are out of order";
 export class VersionCheck {
   readonly #hash: StateHash;
   readonly #compactRevision: number;
-  readonly #changeNumberCheck: ChangeNumberCheck;
+  readonly #subRevisionCheck: SubRevisionCheck;
   readonly #hashInput = new VersionHashInput();
   readonly #lastKey = new Uint8Array(KEY_MAX_BYTES);
   #lastKeyBytes = 0;
@@ -78,7 +78,7 @@ export class VersionCheck {
   constructor(hash: StateHash, { compactRevision, firstRevision, revision }: RevisionSpan) {
     this.#hash = hash;
     this.#compactRevision = compactRevision;
-    this.#changeNumberCheck = new ChangeNumberCheck(firstRevision, revision, compactRevision);
+    this.#subRevisionCheck = new SubRevisionCheck(firstRevision, revision, compactRevision);
   }
 
   /**
@@ -131,14 +131,14 @@ export class VersionCheck {
   /** Call after the last version. */
   finish(): VersionTotals {
     this.#endKey();
-    if (!this.#changeNumberCheck.isComplete) throw damagedSnapshotError("changes are missing");
+    if (!this.#subRevisionCheck.isComplete) throw damagedSnapshotError("changes are missing");
     return {
       keyCount: this.#keyCount,
       payloadBytes: this.#payloadBytes,
       oldVersionBytes: this.#totalBytes - this.#payloadBytes,
       deletionBytes: this.#deletionBytes,
       putBytes: this.#putBytes,
-      hasGapsAtCompaction: this.#changeNumberCheck.hasGapsAtCompaction,
+      hasGapsAtCompaction: this.#subRevisionCheck.hasGapsAtCompaction,
     };
   }
 
@@ -179,7 +179,7 @@ export class VersionCheck {
   }
 
   #recordVersion(revision: number, subRevision: number, pairBytes: number): void {
-    if (revision >= this.#compactRevision && !this.#changeNumberCheck.add(revision, subRevision)) {
+    if (revision >= this.#compactRevision && !this.#subRevisionCheck.add(revision, subRevision)) {
       throw damagedSnapshotError(
         `it has a change of revision ${revision}, which it does not cover`,
       );

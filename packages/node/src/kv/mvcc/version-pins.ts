@@ -71,7 +71,10 @@ export class VersionPins {
    * The readers that are still scanning, with the store's `supersededBytes` and `changes.end` when
    * each scan began.
    */
-  readonly #scans = new Map<PinningReader, { readonly bytes: number; readonly changes: number }>();
+  readonly #scans = new Map<
+    PinningReader,
+    { readonly supersededBytes: number; readonly changesEnd: number }
+  >();
   /** The size of the versions that only pins keep in memory. */
   #retainedBytes = 0;
   #chargedBytes = 0;
@@ -84,7 +87,7 @@ export class VersionPins {
   beginScan(reader: PinningReader): void {
     this.#readers.add(reader);
     const { supersededBytes, changes } = this.#store;
-    this.#scans.set(reader, { bytes: supersededBytes, changes: changes.end });
+    this.#scans.set(reader, { supersededBytes, changesEnd: changes.end });
   }
 
   endScan(reader: PinningReader): void {
@@ -93,7 +96,7 @@ export class VersionPins {
 
   noteProgress(reader: PinningReader): void {
     if (this.#readers.delete(reader)) this.#readers.add(reader);
-    this.updateRetainedBytes();
+    this.updateCharges();
   }
 
   /** Call once `reader` has no pins left. */
@@ -156,8 +159,8 @@ export class VersionPins {
       // Add the per-version overhead. The quota ignores it, but it is most of the memory if keys
       // and values are small.
       const overheadBytes =
-        VERSION_OVERHEAD_BYTES * (this.#store.changes.end - atScanStart.changes);
-      const grownBytes = supersededBytes - atScanStart.bytes + overheadBytes;
+        VERSION_OVERHEAD_BYTES * (this.#store.changes.end - atScanStart.changesEnd);
+      const grownBytes = supersededBytes - atScanStart.supersededBytes + overheadBytes;
       const isPastAllowance =
         scanningReader.isWaiting || grownBytes > SCAN_HISTORY_GROWTH_MAX_BYTES;
       if (isPastAllowance && storeBytes + overheadBytes > scanningReader.storeMaxBytes) {
@@ -168,7 +171,7 @@ export class VersionPins {
   }
 
   /** Updates the memory charged to readers. Call after versions were dropped or unpinned. */
-  updateRetainedBytes(): void {
+  updateCharges(): void {
     const changedBytes = Math.abs(this.#retainedBytes - this.#chargedBytes);
     if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeReaders();
   }

@@ -54,13 +54,13 @@ export class VersionRestorer {
    * Adds a batch of consecutive versions from the snapshot. `startsKey[i]` is 1 if row `i` of the
    * batch is the first version of its key.
    */
-  add(run: VersionBatch, startsKey: Uint8Array): void {
+  add(batch: VersionBatch, startsKey: Uint8Array): void {
     const { versions, values, keys, index, order, seed } = this.#tables;
-    const { bytes, view, count, rowsAt, rowBytes } = run;
+    const { bytes, view, count, rowsAt, rowBytes } = batch;
     if (this.#locations.length < count) this.#locations = new Float64Array(count);
     const locations = this.#locations;
-    values.storeRun(run, locations);
-    let keyValueOffset = run.at;
+    values.storeRun(batch, locations);
+    let keyValueOffset = batch.at;
     for (let rowNumber = 0; rowNumber < count; rowNumber++) {
       const rowOffset = rowsAt + rowNumber * rowBytes;
       const keyBytes = view.getUint32(keyValueOffset + 4);
@@ -69,7 +69,7 @@ export class VersionRestorer {
         ? keys.allocateSlot()
         : versions.keySlotOf(this.#lastVersionSlot);
       const versionSlot = versions.addRow(
-        run,
+        batch,
         rowOffset,
         keySlot,
         isFirstVersionOfKey ? NO_SLOT : this.#lastVersionSlot,

@@ -329,7 +329,7 @@ export class VersionStore {
 
   /** Upper bounds on the size of the range from `key` to `end`. */
   rangeSizeBounds(key: Uint8Array, end: Uint8Array | null): RangeSizeBounds {
-    return this.#keyOrder.extentOf(key, end);
+    return this.#keyOrder.sizeBoundsOf(key, end);
   }
 
   fieldsOf(version: number): VersionFields {
@@ -439,7 +439,7 @@ export class VersionStore {
       this.#index.add(keySlot, hash);
       this.#keyOrder.add(keySlot, key);
     } else if (isNew) {
-      this.#keyOrder.invalidateLeafCount(key);
+      this.#keyOrder.invalidateTally(key);
     }
     return isNew;
   }
@@ -447,7 +447,7 @@ export class VersionStore {
   /** Deletes an existing key, given its newest version. */
   delete(version: number, { revision, sub }: RevisionPoint): void {
     const key = this.keyOf(version);
-    this.#keyOrder.invalidateLeafCount(key);
+    this.#keyOrder.invalidateTally(key);
     this.#add({ key, value: NO_BYTES }, version, {
       createRevision: 0,
       modRevision: revision,
@@ -554,7 +554,7 @@ export class VersionStore {
       this.#freeBefore(version);
       this.#changes.shift();
     }
-    this.pins.updateRetainedBytes();
+    this.pins.updateCharges();
     return changesLeft === 0;
   }
 
@@ -621,12 +621,12 @@ export class VersionStore {
   }
 
   /**
-   * Adds a version to a key. `newest` is the key's current version, or {@link NO_SLOT} for a new
+   * Adds a version to a key. `previous` is the key's current version, or {@link NO_SLOT} for a new
    * key.
    */
-  #add({ key, value }: KeyValuePair, newest: number, fields: VersionFields): void {
-    if (newest !== NO_SLOT) this.#supersede(newest);
-    const version = this.#versions.add(fields, newest);
+  #add({ key, value }: KeyValuePair, previous: number, fields: VersionFields): void {
+    if (previous !== NO_SLOT) this.#supersede(previous);
+    const version = this.#versions.add(fields, previous);
     this.#versions.setLocation(version, this.#values.store(version, key, value));
     const bytes = key.length + value.length;
     this.work += WORK_PER_VERSION + workOfBytes(bytes);

@@ -29,7 +29,7 @@ export function encodeAuthors({ authors, firstTimed }: KvState): Uint8Array {
     block.view.setUint8(at + 4, name.length);
     block.setText(at + 5, name);
   }
-  return block.takeBody();
+  return block.body();
 }
 
 /** @throws {KvSnapshotError} */
@@ -42,7 +42,7 @@ export function readAuthors(reader: RecordReader, state: KvState): void {
   state.firstTimed = timeMs === 0 ? null : { revision, timeMs };
   for (let left = count; left > 0; left--) {
     const [author, name] = [reader.u32(), reader.text(reader.u8())];
-    const isAscending = author > state.authors.last && author <= AUTHOR_NUMBER_MAX;
+    const isAscending = author > state.authors.lastNumber && author <= AUTHOR_NUMBER_MAX;
     if (!isAscending || !isAccessName(name)) throw damagedSnapshotError(malformed);
     state.authors.add(author, name);
   }

@@ -3,7 +3,7 @@
  * buffers. Such parts briefly take twice their memory when `take` copies them. For so little data,
  * that is cheaper than allocating a resizable buffer.
  */
-const SMALL_BYTES = 2 * 1024 * 1024;
+const INITIAL_PARTS_BYTES = 2 * 1024 * 1024;
 const SEGMENT_BYTES = 4 * 1024 * 1024;
 
 /**
@@ -13,20 +13,20 @@ const SEGMENT_BYTES = 4 * 1024 * 1024;
  */
 export class ChunkJoiner {
   sizeBytes = 0;
-  /** The parts that were added before the total reached `SMALL_BYTES`. */
-  readonly #head: Uint8Array[] = [];
+  /** The parts that were added before the total reached `INITIAL_PARTS_BYTES`. */
+  readonly #initialParts: Uint8Array[] = [];
   readonly #segments: ArrayBuffer[] = [];
 
   /** Takes ownership of `part`. */
   add(part: Uint8Array): void {
-    if (this.sizeBytes < SMALL_BYTES) this.#head.push(part);
+    if (this.sizeBytes < INITIAL_PARTS_BYTES) this.#initialParts.push(part);
     else this.#append(part);
     this.sizeBytes += part.length;
   }
 
   /** Keeps no reference to `part`. */
   addCopy(part: Uint8Array): void {
-    this.add(this.sizeBytes < SMALL_BYTES ? new Uint8Array(part) : part);
+    this.add(this.sizeBytes < INITIAL_PARTS_BYTES ? new Uint8Array(part) : part);
   }
 
   /**
@@ -35,16 +35,16 @@ export class ChunkJoiner {
    */
   take(): Buffer {
     const { sizeBytes } = this;
-    const head = this.#head.splice(0);
+    const initialParts = this.#initialParts.splice(0);
     this.sizeBytes = 0;
-    const [first] = head;
+    const [first] = initialParts;
     if (first?.length === sizeBytes && first.buffer.byteLength === sizeBytes) {
       return Buffer.from(first.buffer);
     }
     // The new buffer's pages take physical memory only once they are written.
     const result = Buffer.alloc(sizeBytes);
     let at = 0;
-    for (const part of head) {
+    for (const part of initialParts) {
       result.set(part, at);
       at += part.length;
     }

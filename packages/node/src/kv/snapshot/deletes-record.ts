@@ -17,10 +17,10 @@ import { damagedSnapshotError } from "../encoding/snapshot-error.ts";
 import { TAG_COMPACTED_DELETES } from "../encoding/snapshot-format.ts";
 
 export function writeDeletes(block: BlockBuilder, { since, spans }: CompactedDeletes): void {
-  const head = block.reserve(13);
-  block.view.setUint8(head, TAG_COMPACTED_DELETES);
-  setSafeInteger(block.view, head + 1, since + 1);
-  block.view.setUint32(head + 9, spans.length);
+  const headerOffset = block.reserve(13);
+  block.view.setUint8(headerOffset, TAG_COMPACTED_DELETES);
+  setSafeInteger(block.view, headerOffset + 1, since + 1);
+  block.view.setUint32(headerOffset + 9, spans.length);
   for (const { first, last, revision, sub } of spans) {
     const at = block.reserve(14 + first.length + last.length);
     setSafeInteger(block.view, at, revision);

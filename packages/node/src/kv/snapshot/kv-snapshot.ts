@@ -178,7 +178,7 @@ export class KvSnapshot implements StateSnapshot {
       this.#writeTrailer(block);
       this.release();
     }
-    return block.takeBlock();
+    return block.finishBlock();
   }
 
   fill(clock: Clock): Promise<void> | null {
@@ -218,7 +218,7 @@ export class KvSnapshot implements StateSnapshot {
     if (this.#servesEtcd) block.append(Uint8Array.of(TAG_ETCD_API));
     if (this.#authors !== null) block.append(this.#authors);
     this.#stage = "leases";
-    return block.takeBlock();
+    return block.finishBlock();
   }
 
   #writePreimages(block: BlockBuilder, targetBytes: number): void {
@@ -421,7 +421,7 @@ export class KvSnapshot implements StateSnapshot {
     );
     writeSession(body, session);
     this.#writeOwner(body, session.owner);
-    this.#sessionPreimages.push(body.takeBody());
+    this.#sessionPreimages.push(body.body());
   }
 
   #writeTrailer(block: BlockBuilder): void {

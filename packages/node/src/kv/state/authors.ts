@@ -23,7 +23,7 @@ export class Authors {
   #lastNumber = ADMIN_AUTHOR;
 
   /** The highest number so far. */
-  get last(): number {
+  get lastNumber(): number {
     return this.#lastNumber;
   }
 

@@ -86,7 +86,7 @@ export class KvState {
    * Sets the time to record with an entry's writes. Call it before the writes. It also clears the
    * author (the user recorded with each write), which {@link setWriteAuthor} sets.
    */
-  stampTime(timeMs = 0): void {
+  setWriteTime(timeMs = 0): void {
     if (hasFeature(this, "stamps")) this.versions.stamp = packStamp(timeMs, NO_AUTHOR);
   }
 

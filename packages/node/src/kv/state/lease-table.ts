@@ -121,8 +121,8 @@ export class LeaseTable {
     const tieCounts = new Uint32Array(leases.length);
     const sorted = leases.slice();
     for (let at = 0; at < leases.length; at++) {
-      const end = expiryTimes[at] ?? 0;
-      const firstTieIndex = countWhile(sortedExpiryTimes, (other) => other < end);
+      const expiryMs = expiryTimes[at] ?? 0;
+      const firstTieIndex = countWhile(sortedExpiryTimes, (other) => other < expiryMs);
       const earlierTies = tieCounts[firstTieIndex] ?? 0;
       tieCounts[firstTieIndex] = earlierTies + 1;
       sorted[firstTieIndex + earlierTies] = leases[at] as Lease;

@@ -24,14 +24,14 @@ interface Branch {
   readonly nested: (readonly [smaller: Branch, larger: Branch])[];
   readonly puts: Write[];
   /** Number of writes, including nested ones. */
-  size: number;
+  writeCount: number;
 }
 
 /** Whether a branch puts a key twice, or puts and deletes it. */
 export function hasOverlap(operations: readonly Operation[]): boolean {
   const putKeys: string[] = [];
   const branch = collectWrites(operations, putKeys);
-  if (putKeys.length === 0 || branch.size === 1) return false;
+  if (putKeys.length === 0 || branch.writeCount === 1) return false;
   putKeys.sort();
   const countBelow = (bound: string): number => countWhile(putKeys, (key) => key < bound);
   forEachWrite(branch, (write) => {
@@ -43,15 +43,15 @@ export function hasOverlap(operations: readonly Operation[]): boolean {
 
 /** Collects the writes of `operations` into a branch. Also adds the keys of all puts to `putKeys`. */
 function collectWrites(operations: readonly Operation[], putKeys: string[]): Branch {
-  const branch: Branch = { deletes: [], nested: [], puts: [], size: 0 };
+  const branch: Branch = { deletes: [], nested: [], puts: [], writeCount: 0 };
   for (const operation of operations) {
     if (operation.kind === "txn") {
       const [a, b] = [
         collectWrites(operation.success, putKeys),
         collectWrites(operation.failure, putKeys),
       ];
-      branch.nested.push(a.size < b.size ? [a, b] : [b, a]);
-      branch.size += a.size + b.size;
+      branch.nested.push(a.writeCount < b.writeCount ? [a, b] : [b, a]);
+      branch.writeCount += a.writeCount + b.writeCount;
     } else if (operation.kind === "put") {
       const put = createWrite(operation.key, null);
       branch.puts.push(put);
@@ -62,7 +62,7 @@ function collectWrites(operations: readonly Operation[], putKeys: string[]): Bra
       );
     }
   }
-  branch.size += branch.deletes.length + branch.puts.length;
+  branch.writeCount += branch.deletes.length + branch.puts.length;
   return branch;
 }
 

@@ -51,7 +51,7 @@ export interface RunStart {
   /** The cluster time of the transaction's log entry. */
   readonly clusterTimeMs: number;
   /** Whether this is a retry of an applied transaction, so that only the reply is rebuilt. */
-  readonly isRepeat: boolean;
+  readonly isRetry: boolean;
 }
 
 /**
@@ -115,7 +115,7 @@ export class TransactionRun {
   /** The number of keys that {@link finish} will write. It is 0 until the evaluation has ended. */
   get writeCount(): number {
     const isAccepted = this.#result !== null && !("code" in this.#result);
-    return isAccepted && !this.start.isRepeat ? this.#draft.writeCount : 0;
+    return isAccepted && !this.start.isRetry ? this.#draft.writeCount : 0;
   }
 
   /** A generator that makes the transaction's writes, and yields wherever the event loop may run. */
@@ -124,7 +124,7 @@ export class TransactionRun {
   }
 
   /**
-   * Applies the whole transaction, or refuses it and changes nothing. A retry (`isRepeat`) never
+   * Applies the whole transaction, or refuses it and changes nothing. A retry (`isRetry`) never
    * changes anything.
    */
   finish(): TransactionOutcome | StoreRefusal {
@@ -135,8 +135,8 @@ export class TransactionRun {
   }
 
   *#run(transaction: Transaction): Steps<TransactionAnswer | StoreRefusal> {
-    const { isRepeat, revision } = this.start;
-    const validationRefusal = isRepeat
+    const { isRetry, revision } = this.start;
+    const validationRefusal = isRetry
       ? null
       : checkTransaction(transaction, this.#limits.operations);
     if (validationRefusal !== null) return validationRefusal;
@@ -146,7 +146,7 @@ export class TransactionRun {
     const scanRefusal = this.#exceedsScanLimit ? checkCost(this.#cost, this.#limits) : null;
     if (scanRefusal !== null) return scanRefusal;
     const steps = flattenPlan(plan);
-    if (isRepeat) return this.#checkReads(steps) ?? (yield* this.#evaluate(plan));
+    if (isRetry) return this.#checkReads(steps) ?? (yield* this.#evaluate(plan));
     // Puts are checked first, because etcd reports their errors first.
     const stepRefusal = this.#checkPuts(steps) ?? this.#checkReads(steps);
     if (stepRefusal !== null) return stepRefusal;

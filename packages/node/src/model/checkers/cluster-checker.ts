@@ -38,7 +38,7 @@ import { LogMatching } from "./log-matching.ts";
 import { LogMirror } from "./log-mirror.ts";
 import { checkOwnVote, checkDurableBeforeSend } from "./promises.ts";
 import { checkFollowerProgress } from "./follower-progress.ts";
-import type { StepWorld } from "./steps/step.ts";
+import type { ClusterKnowledge } from "./steps/step.ts";
 import { StepMonitor } from "./steps/step-monitor.ts";
 import { checkNoLease, checkNoProposals, checkTransferTarget } from "./transfers.ts";
 import { checkViewProgress } from "./view-progress.ts";
@@ -94,7 +94,7 @@ export class ClusterChecker {
   readonly #nodesWithLostDisks = new Set<NodeId>();
   readonly #processes = new Map<NodeId, ObservedProcess>();
   readonly #readIds = new Map<NodeId, Set<RequestId>>();
-  readonly #stepWorld: StepWorld = {
+  readonly #clusterKnowledge: ClusterKnowledge = {
     committedConfigurationAt: (index) => this.#committedConfigurationAt(index).configuration,
     hasLostEntries: (node) => this.#disks.get(node)?.hasLostEntries ?? true,
     voteOf: (term, voter) => this.#votes.voteOf(term, voter),
@@ -156,7 +156,7 @@ export class ClusterChecker {
       this.#processes.delete(observed.node);
       fork.#processes.set(observed.node, observed);
       observed.logMirror.committedHashAt = (at) => fork.ledger.chainHashAt(at);
-      if (observed.stepMonitor !== null) observed.stepMonitor.world = fork.#stepWorld;
+      if (observed.stepMonitor !== null) observed.stepMonitor.world = fork.#clusterKnowledge;
     }
     return fork;
   }
@@ -218,7 +218,11 @@ export class ClusterChecker {
     if (observed === undefined) return;
     const usedReadIds = this.#readIds.get(config.nodeId) ?? new Set();
     this.#readIds.set(config.nodeId, usedReadIds);
-    observed.stepMonitor = new StepMonitor(core, { config, world: this.#stepWorld, usedReadIds });
+    observed.stepMonitor = new StepMonitor(core, {
+      config,
+      world: this.#clusterKnowledge,
+      usedReadIds,
+    });
   }
 
   /** `node` has restored a snapshot that ends at `index`. */
@@ -332,7 +336,7 @@ export class ClusterChecker {
     );
     observed.lastApplied = entry.index;
     this.ledger.applied(node, entry, stateHash);
-    if (result !== null && this.checksStore) this.history.applied(node, entry, result);
+    if (result !== null && this.checksStore) this.history.checkApplied(node, entry, result);
   }
 
   #checkProcess(observed: ObservedProcess): void {

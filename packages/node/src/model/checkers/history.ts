@@ -147,7 +147,7 @@ export class History {
   }
 
   /** Checks the result that `node` got from applying a committed entry. */
-  applied(node: NodeId, entry: LogEntry, result: KvResult): void {
+  checkApplied(node: NodeId, entry: LogEntry, result: KvResult): void {
     const isInvalid = result.kind === "invalid";
     requireInvariant(
       isInvalid === this.#invalidIndexes.has(entry.index),

@@ -133,7 +133,7 @@ export class Cluster implements ServerObserver {
   read(id: NodeId): Read {
     const name = `read ${this.#reads.size + 1}`;
     const minReadIndex = this.checker.ledger.lastIndex;
-    const read = { name, minReadIndex: minReadIndex, answeredAtIndex: null, isAborted: false };
+    const read = { name, minReadIndex, answeredAtIndex: null, isAborted: false };
     this.step(id, (core) => this.#reads.set(`${id}/${core.readIndex()}`, read));
     return read;
   }

@@ -49,10 +49,10 @@ interface StreamState {
   /** Tracks this backup's use of the node's memory budget. */
   readonly account: Account;
   /** The cumulative size of the store's overwritten and deleted values when the backup began. */
-  readonly supersededBytes: number;
+  readonly supersededBytesAtStart: number;
   /** The position just past the store's newest change when the backup began. */
   readonly changesEndAtStart: number;
-  readonly usedBytes: number;
+  readonly usedBytesAtStart: number;
   /** The retained history that `account` has been charged for. */
   chargedBytes: number;
   lastReadAtMs: number;
@@ -144,7 +144,11 @@ export class BackupRequests {
       return stream;
     }
     const { supersededBytes, usedBytes, changes } = store;
-    const sizes = { supersededBytes, usedBytes, changesEndAtStart: changes.end };
+    const sizes = {
+      supersededBytesAtStart: supersededBytes,
+      usedBytesAtStart: usedBytes,
+      changesEndAtStart: changes.end,
+    };
     const streaming = {
       stream,
       account,
@@ -312,7 +316,7 @@ export class BackupRequests {
     };
     // The memory needed for streaming grows with the number of leases. Cap the charge, or else a
     // store with very many leases would never fit the budget, and could not be backed up.
-    const bytes = Math.min(backupMemoryBytes(store), account.largestBytes / 2);
+    const bytes = Math.min(backupMemoryBytes(store), account.maxReservationBytes / 2);
     const memoryRefusal = account.tryCharge("backups", bytes);
     const content = omitsHistory === true ? "current" : "whole";
     const createStream = (): BackupStream | Refusal => {
@@ -349,7 +353,7 @@ export class BackupRequests {
     const { store, config } = this.#node;
     const supersededBytes =
       store.supersededBytes -
-      streaming.supersededBytes +
+      streaming.supersededBytesAtStart +
       (store.changes.end - streaming.changesEndAtStart) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes =
@@ -358,7 +362,7 @@ export class BackupRequests {
     // stops the store from freeing older history, so new keys can push the store over its quota.
     // Measure that excess too.
     const overQuotaBytes =
-      store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
+      store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytesAtStart);
     const retainedBytes = Math.max(supersededBytes, overQuotaBytes);
     const exceedsHistoryLimit =
       retainedBytes >

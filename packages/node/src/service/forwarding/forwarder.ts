@@ -115,7 +115,7 @@ export class Forwarder {
       }
     }
     const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, LARGE_REVISIONS_CAPABILITY];
-    if (context.sharesEntries) capabilities.push(SHARED_ENTRIES_CAPABILITY);
+    if (context.mayShareLogEntries) capabilities.push(SHARED_ENTRIES_CAPABILITY);
     const link: MemberLink = new MemberLink({
       dialer: security.dialer,
       route,

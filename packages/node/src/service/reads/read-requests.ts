@@ -21,9 +21,9 @@ type ReadRequest = GetRequest | RangeRequest;
 type ReplyCallback = (result: ClientReply | Refusal) => void;
 
 /** Backpressure: calls `build` once, as soon as the caller can accept a reply that may be large. */
-export type WhenWritable = (build: () => void) => void;
+export type ScheduleRead = (build: () => void) => void;
 
-const NO_BACKPRESSURE: WhenWritable = (build) => build();
+const NO_BACKPRESSURE: ScheduleRead = (build) => build();
 
 /** How long a read waits for a revision that this node has not applied. */
 export const REVISION_TIMEOUT_MS = 1000;
@@ -47,7 +47,7 @@ export class ReadRequests {
   read(
     request: ReadRequest,
     done: ReplyCallback,
-    whenWritable: WhenWritable = NO_BACKPRESSURE,
+    whenWritable: ScheduleRead = NO_BACKPRESSURE,
   ): void {
     const { driver } = this.#node;
     const read = (): void => whenWritable(() => done(this.#readFromStore(request, 0)));
@@ -70,7 +70,7 @@ export class ReadRequests {
   whenUpToDate(
     done: ReplyCallback,
     read: () => void,
-    whenWritable: WhenWritable = NO_BACKPRESSURE,
+    whenWritable: ScheduleRead = NO_BACKPRESSURE,
   ): void {
     this.#readLinearizable({ minRevision: 0 }, done, () => whenWritable(read));
   }
@@ -78,7 +78,7 @@ export class ReadRequests {
   readHistory(
     request: HistoryRequest | RevisionAtRequest,
     done: ReplyCallback,
-    whenWritable: WhenWritable = NO_BACKPRESSURE,
+    whenWritable: ScheduleRead = NO_BACKPRESSURE,
   ): void {
     if (request.type === "History" && !isValidKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));

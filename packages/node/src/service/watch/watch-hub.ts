@@ -60,7 +60,7 @@ export interface WatchSink {
    * Whether each watch on the connection gets its own message, as in etcd's API. Otherwise watches
    * with the same events share a message.
    */
-  readonly isSentPerWatch?: boolean;
+  readonly sendsMessagePerWatch?: boolean;
   /**
    * Signals that the watcher may have a message. The sink fetches the message with `WatchHub.next`
    * when the connection has room.
@@ -251,7 +251,7 @@ export class WatchHub {
     if (this.#isCompacted(watcher)) return this.#skipCompacted(watcher);
     const lastBatch = this.#lastBatch;
     if (lastBatch?.canShareWith(watcher) === true) {
-      if (watcher.sink.isSentPerWatch !== true) encodeEventsOnce(lastBatch.events);
+      if (watcher.sink.sendsMessagePerWatch !== true) encodeEventsOnce(lastBatch.events);
       return this.#advance(watcher, lastBatch);
     }
     // Apply the work budget. The sink's limit on bytes per iteration is not enough, because a long

@@ -210,7 +210,7 @@ function isFullyCommitted({
 }
 
 /** The timestamp of the newest command in a node's log, or null if there is none. */
-export function newestStampMs(
+export function newestCommandTimeMs(
   driver: Pick<RaftDriver<unknown>, "view" | "entryAt">,
 ): number | null {
   const { firstLogIndex, lastLogIndex } = driver.view();

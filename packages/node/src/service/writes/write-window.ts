@@ -75,7 +75,7 @@ export class WriteWindow {
   /** Whether a queued write waits for the window. */
   #isWindowFull = false;
   #isDrainScheduled = false;
-  #isPolling = false;
+  #isDrainRetryScheduled = false;
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
@@ -202,10 +202,10 @@ export class WriteWindow {
   }
 
   #scheduleDrainRetry(): void {
-    if (this.#isPolling) return;
-    this.#isPolling = true;
+    if (this.#isDrainRetryScheduled) return;
+    this.#isDrainRetryScheduled = true;
     this.#node.clock.after(SNAPSHOT_PROGRESS_POLL_MS, () => {
-      this.#isPolling = false;
+      this.#isDrainRetryScheduled = false;
       this.#drain();
     });
   }

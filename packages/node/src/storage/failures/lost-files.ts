@@ -12,7 +12,7 @@ const BIGINT = { bigint: true } as const;
  * Checks that `path` still refers to the file that is open as `descriptor`. Returns a message if
  * that file was deleted, moved or replaced, and otherwise null.
  */
-export function findLoss(path: string, descriptor: number): string | null {
+export function detectLostFile(path: string, descriptor: number): string | null {
   try {
     return describeIfReplaced(path, fs.statSync(path, BIGINT), fs.fstatSync(descriptor, BIGINT));
   } catch (error) {
@@ -21,10 +21,10 @@ export function findLoss(path: string, descriptor: number): string | null {
 }
 
 /**
- * Like {@link findLoss}, without blocking. Also reports a file that has become shorter than
+ * Like {@link detectLostFile}, without blocking. Also reports a file that has become shorter than
  * `sizeBytes`.
  */
-export async function findLossAsync(
+export async function detectLostFileAsync(
   path: string,
   handle: FileHandle,
   sizeBytes: number,

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { crc32 } from "node:zlib";
 
-import { findLoss } from "../failures/lost-files.ts";
+import { detectLostFile } from "../failures/lost-files.ts";
 import type { WalFile } from "./wal-file.ts";
 
 /**
@@ -51,7 +51,7 @@ export class DatabaseFiles {
    */
   describeMissingFile(): string | null {
     return (
-      findLoss(this.#path, this.#descriptor) ??
+      detectLostFile(this.#path, this.#descriptor) ??
       this.#wal.checkDeletedOrReplaced(`${this.#path}-wal`)
     );
   }

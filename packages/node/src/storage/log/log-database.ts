@@ -129,14 +129,14 @@ export class LogDatabase {
     const frames = hasFailedWrite || this.walBytes() === 0 ? 0 : countFrames(this.#walFramesQuery);
     const overwritten = files.describeOverwrittenFile(frames);
     if (overwritten !== null) return { what: overwritten, mayClose: false };
-    const moved = files.describeMissingFile();
-    if (moved === null) return null;
+    const missing = files.describeMissingFile();
+    if (missing === null) return null;
     // If only the write-ahead log was deleted, SQLite still has it open, so copy it into the
     // database file now. Otherwise the next start would find a database that looks intact but lacks
     // the latest writes.
     const lacksWal = existsSync(this.#path) && !existsSync(`${this.#path}-wal`);
     if (lacksWal && !hasFailedWrite) this.checkpoint();
-    return { what: moved, mayClose: true };
+    return { what: missing, mayClose: true };
   }
 
   /** Cause of the last out-of-space failure: disk or quota. */

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 
-import { findLoss } from "../failures/lost-files.ts";
+import { detectLostFile } from "../failures/lost-files.ts";
 import { isOutOfSpace } from "../failures/storage-error.ts";
 
 /**
@@ -67,7 +67,7 @@ export class WalFile {
    * what happened, or null if it is still this file.
    */
   checkDeletedOrReplaced(path: string): string | null {
-    return findLoss(path, this.#descriptor);
+    return detectLostFile(path, this.#descriptor);
   }
 
   /**

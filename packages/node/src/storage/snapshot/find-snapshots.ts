@@ -55,7 +55,7 @@ export async function findAndPruneSnapshots(
       partialFile ??= name.endsWith(".part") ? await openPartialFile(path, point) : null;
       if (partialFile?.path !== path) await fs.rm(path, { force: true });
     }
-    return { current, partialFile: partialFile };
+    return { current, partialFile };
   } catch (error) {
     throw fromSystemError(folder, "reading its snapshots", error);
   }

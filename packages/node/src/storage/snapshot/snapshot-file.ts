@@ -124,14 +124,14 @@ export async function verifyContent(
       return { into, reading: readChunk(chunkIndex, into) };
     },
   );
-  for (let chunkNumber = 0; chunkNumber < chunkCount; chunkNumber++) {
-    const slot = readAheadSlots[chunkNumber % READ_AHEAD_CHUNKS];
+  for (let chunkIndex = 0; chunkIndex < chunkCount; chunkIndex++) {
+    const slot = readAheadSlots[chunkIndex % READ_AHEAD_CHUNKS];
     const chunk = (await slot?.reading) ?? null;
     if (slot === undefined || chunk === null) return false;
     hash.add(chunk);
     if (!onContent(chunk)) return false;
-    if (chunkNumber + READ_AHEAD_CHUNKS < chunkCount) {
-      slot.reading = readChunk(chunkNumber + READ_AHEAD_CHUNKS, slot.into);
+    if (chunkIndex + READ_AHEAD_CHUNKS < chunkCount) {
+      slot.reading = readChunk(chunkIndex + READ_AHEAD_CHUNKS, slot.into);
     }
   }
   return hash.snapshotId() === name.snapshotId;

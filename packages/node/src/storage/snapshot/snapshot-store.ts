@@ -13,7 +13,7 @@ import type {
 } from "../../ports/snapshot-store.ts";
 import { assert } from "../../raft/index.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
-import { findLossAsync } from "../failures/lost-files.ts";
+import { detectLostFileAsync } from "../failures/lost-files.ts";
 import type { SnapshotDisk } from "./snapshot-disk.ts";
 import {
   HEADER_BYTES,
@@ -153,7 +153,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const path = this.#disk.path(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
     const loss =
       current.lossReason ??
-      (await findLossAsync(path, current.handle, HEADER_BYTES + current.totalBytes)) ??
+      (await detectLostFileAsync(path, current.handle, HEADER_BYTES + current.totalBytes)) ??
       ((await this.#isOverwritten(current)) ? `${path} was overwritten` : null);
     current.lossReason ??= loss;
     return current === this.#current ? current.lossReason : this.findLoss();

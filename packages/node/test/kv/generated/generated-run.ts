@@ -70,7 +70,7 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
   for (let sent = 0; sent < requests; sent++) {
     if (sent === upgradeAt) leader.supportLevel(level);
     if (random.chance(0.2)) principal = generator.principal();
-    const call = { request: generator.next(), principal, sharesEntries: random.chance(0.8) };
+    const call = { request: generator.next(), principal, mayShareLogEntries: random.chance(0.8) };
     if (options.isStoreOnly === true && call.request.type === "Apply") continue;
     if (READS.has(call.request.type)) leader.steps.push({ read: call });
     leader.node.send(call, onReply);

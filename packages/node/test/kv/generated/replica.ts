@@ -144,7 +144,7 @@ export class Replica {
   }
 
   #readAsAdmin(request: StoreRequest): ClientReply[] {
-    return this.#read({ request, principal: { kind: "admin" }, sharesEntries: false });
+    return this.#read({ request, principal: { kind: "admin" }, mayShareLogEntries: false });
   }
 
   #read(call: Call): ClientReply[] {

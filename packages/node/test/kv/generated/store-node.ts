@@ -31,7 +31,7 @@ import { viewOf } from "../../model/checkers/view-of.ts";
 export interface Call {
   readonly request: StoreRequest;
   readonly principal: Principal | null;
-  readonly sharesEntries: boolean;
+  readonly mayShareLogEntries: boolean;
   /** Of the sender's connection. Default: the same for all. */
   readonly address?: string;
 }
@@ -123,13 +123,13 @@ export class StoreNode {
 
   /** Calls `reply` now or later. A watch delivers the history that it asks for, and is closed. */
   send(
-    { request: sent, principal, sharesEntries, ...from }: Call,
+    { request: sent, principal, mayShareLogEntries, ...from }: Call,
     reply: (to: ClientReply) => void,
   ): void {
     const frame = encodeFrameFor(sent, REQUEST_LEVEL);
     const request = decodeBody(frame.subarray(FRAME_PREFIX_BYTES)) as StoreRequest;
     if (sent.type === "Txn") assert.deepEqual(encodeFrame(request), encodeFrame(sent));
-    const context = contextOf({ sharesEntries });
+    const context = contextOf({ mayShareLogEntries });
     const caller = { ...context.caller, ...from, isEncrypted: true, principal };
     const refusal = this.parts.access.policy.authorize(request, caller);
     if (refusal !== null) reply(this.parts.service.refuse(request.requestId, refusal));

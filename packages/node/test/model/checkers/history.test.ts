@@ -99,12 +99,12 @@ test("history checker: every node must treat a malformed command as invalid, and
   const history = historyOf("a");
   const nonsense = { index: 3, term: 1, kind: "command", data: Buffer.from("?") } as const;
   history.entryCommitted(nonsense);
-  history.applied("n1", nonsense, { kind: "invalid", revision: 1, reason: "no command" });
+  history.checkApplied("n1", nonsense, { kind: "invalid", revision: 1, reason: "no command" });
   const effect = { kind: "put", revision: 2, created: false, at: { index: 3, term: 1 } } as const;
-  assertViolates("Determinism", () => history.applied("n2", nonsense, effect));
+  assertViolates("Determinism", () => history.checkApplied("n2", nonsense, effect));
   assertViolates("Determinism", () => {
     const invalid = { kind: "invalid", revision: 1, reason: "no command" } as const;
-    history.applied("n2", { ...nonsense, index: 2 }, invalid);
+    history.checkApplied("n2", { ...nonsense, index: 2 }, invalid);
   });
 });
 

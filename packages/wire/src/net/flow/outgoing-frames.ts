@@ -144,7 +144,7 @@ export class OutgoingFrames {
 }
 
 /** Returns `frame`, or a copy if it may be a view that retains a much larger buffer. */
-export function ownedFrame(frame: Uint8Array): Uint8Array {
+export function copyIfView(frame: Uint8Array): Uint8Array {
   if (frame.length >= UNSHARED_FRAME_MIN_BYTES) return frame;
   const copy = unclearedBytes(frame.length);
   copy.set(frame);

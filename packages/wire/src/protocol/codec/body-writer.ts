@@ -77,12 +77,12 @@ export function packFrameParts(
   );
   const zeroCopyField = fieldIndex === -1 ? null : fields[fieldIndex];
   if (zeroCopyField instanceof PackedField) {
-    return packWithPackedField(fields, fieldIndex, zeroCopyField, { bodyMaxBytes, take: emitPart });
+    return packWithPackedField(fields, fieldIndex, zeroCopyField, { bodyMaxBytes, emitPart });
   }
   if (isSentWithoutCopy(zeroCopyField)) {
     return packWithZeroCopyField(fields, fieldIndex, zeroCopyField, {
       bodyMaxBytes,
-      take: emitPart,
+      emitPart,
     });
   }
   const arena = pack(fields);
@@ -119,7 +119,7 @@ function packWithZeroCopyField(
   fields: readonly unknown[],
   fieldIndex: number,
   zeroCopyField: Uint8Array | ByteParts,
-  { bodyMaxBytes, take: emitPart }: { readonly bodyMaxBytes: number; readonly take: PartSink },
+  { bodyMaxBytes, emitPart }: { readonly bodyMaxBytes: number; readonly emitPart: PartSink },
 ): number {
   const { byteLength } = zeroCopyField;
   const fieldsWithPlaceholder = fields.with(fieldIndex, byteLength);
@@ -150,7 +150,7 @@ function packWithPackedField(
   fields: readonly unknown[],
   fieldIndex: number,
   { bytes }: PackedField,
-  { bodyMaxBytes, take: emitPart }: { readonly bodyMaxBytes: number; readonly take: PartSink },
+  { bodyMaxBytes, emitPart }: { readonly bodyMaxBytes: number; readonly emitPart: PartSink },
 ): number {
   const tailBytes = measureFields(fields.slice(fieldIndex + 1));
   const arena = pack(fields.with(fieldIndex, null));

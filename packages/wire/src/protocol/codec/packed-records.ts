@@ -17,7 +17,7 @@ export interface PackedRecords {
   readonly columns: readonly (number | LeaseId | null)[];
 }
 
-const COLUMNS = 6;
+const COLUMNS_PER_RECORD = 6;
 const LEASE_COLUMN = 5;
 
 export function asPackedRecords(bytes: unknown, columns: unknown, field: string): PackedRecords {
@@ -28,7 +28,7 @@ export function asPackedRecords(bytes: unknown, columns: unknown, field: string)
   let sizeBytes = 0;
   for (let at = 0; at < packed.columns.length; at++) {
     const value = packed.columns[at];
-    const column = at % COLUMNS;
+    const column = at % COLUMNS_PER_RECORD;
     if (column < 2) sizeBytes += asInteger(value, field);
     else if (column < LEASE_COLUMN) asInteger(value, field);
     else if (value !== null) asLeaseId(value, field);
@@ -36,7 +36,7 @@ export function asPackedRecords(bytes: unknown, columns: unknown, field: string)
     // itself is returned.
     if (value === 0) packed.columns[at] = 0;
   }
-  if (packed.columns.length % COLUMNS !== 0 || sizeBytes !== packed.bytes.length) {
+  if (packed.columns.length % COLUMNS_PER_RECORD !== 0 || sizeBytes !== packed.bytes.length) {
     throw badField(field, "whole records whose lengths add up to their bytes");
   }
   return packed as PackedRecords;
@@ -57,7 +57,7 @@ export function visitPackedRecords(
   // Views are created with the Uint8Array constructor, which takes half the time of `subarray`.
   const { buffer } = bytes;
   let end = bytes.byteOffset;
-  for (let at = 0; at < columns.length; at += COLUMNS) {
+  for (let at = 0; at < columns.length; at += COLUMNS_PER_RECORD) {
     const keyAt = end;
     const valueAt = keyAt + (columns[at] as number);
     end = valueAt + (columns[at + 1] as number);

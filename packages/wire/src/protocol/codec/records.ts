@@ -37,9 +37,9 @@ export function asLeaseId(value: unknown, field: string): LeaseId {
 /** Creates a decoder for an enum value that is encoded as its index in `enumValues`. */
 export function enumFromIndex<T extends string>(enumValues: readonly T[]): Check<T> {
   return (value, field) => {
-    const word = typeof value === "number" ? enumValues[value] : undefined;
-    if (word === undefined) throw badField(field, `a number below ${enumValues.length}`);
-    return word;
+    const enumValue = typeof value === "number" ? enumValues[value] : undefined;
+    if (enumValue === undefined) throw badField(field, `a number below ${enumValues.length}`);
+    return enumValue;
   };
 }
 

@@ -117,7 +117,7 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
     const text = lateCampaignText(campaign, winner, events);
     return { text, atMs: campaign.atMs, recencyBonus: context.leaders.length > 0 ? -12 : 0 };
   }
-  const replies = isPreVote ? preVotesFor(campaign, events) : voteRepliesIn(term, events);
+  const replies = isPreVote ? preVoteRepliesFor(campaign, events) : voteRepliesIn(term, events);
   const text = isPreVote
     ? preVoteText(campaign, replies)
     : campaignText(campaign, replies, context);
@@ -242,7 +242,7 @@ function voteRepliesIn(term: number, events: readonly LiveEvent[]): VoteReply[] 
     );
 }
 
-function preVotesFor(campaign: LiveEvent, events: readonly LiveEvent[]): VoteReply[] {
+function preVoteRepliesFor(campaign: LiveEvent, events: readonly LiveEvent[]): VoteReply[] {
   return events
     .filter(isMessageEvent)
     .filter(

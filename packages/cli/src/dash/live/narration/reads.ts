@@ -12,12 +12,12 @@ import { describeQuorumCount, firstThatFits, type Narration } from "./narration.
 export function narrateReads(context: LiveContext): Narration[] {
   return context.recentEvents.flatMap((event) => {
     const isRunning = context.runningNodes.some(({ nodeId }) => nodeId === event.nodeId);
-    const text = isRunning ? readText(event, context) : null;
+    const text = isRunning ? describeReadEvent(event, context) : null;
     return text === null ? [] : [{ text, atMs: event.atMs }];
   });
 }
 
-function readText(event: LiveEvent, context: LiveContext): string | null {
+function describeReadEvent(event: LiveEvent, context: LiveContext): string | null {
   const { nodeId, fact, after } = event;
   if (fact.kind === "readDone") {
     if (!fact.isConfirmed) {

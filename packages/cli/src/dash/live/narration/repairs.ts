@@ -8,7 +8,7 @@ import {
   isMessageEvent,
   type TraceEvent,
 } from "../../../playback/trace-event.ts";
-import { entriesBetween, mentionableEntries } from "../entries.ts";
+import { entriesBetween, userVisibleEntries } from "../entries.ts";
 import { hasEntry, nodeIdsOf, type LiveContext } from "../live-context.ts";
 import { firstThatFits, lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
@@ -179,7 +179,7 @@ function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveCon
 }
 
 function formatEntryNames(entries: readonly LoggedEntry[], context: LiveContext): string {
-  const mentioned = mentionableEntries(entries, context).filter(
+  const mentioned = userVisibleEntries(entries, context).filter(
     ({ isWrite, kind }) => isWrite || kind !== "command",
   );
   const entryNames = [...new Set(mentioned.map(({ name }) => name))].slice(-3);

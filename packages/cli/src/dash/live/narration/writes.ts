@@ -13,7 +13,7 @@ import {
   entriesBetween,
   entriesCommittedIn,
   type NamedEntry,
-  mentionableEntries,
+  userVisibleEntries,
 } from "../entries.ts";
 import {
   hasEntry,
@@ -33,7 +33,7 @@ export function narrateWrites(context: LiveContext): Narration[] {
     const commits = leaderEvents.filter((event) => entriesCommittedIn(event).length > 0);
     const lastCommit = commits.findLast(
       (event) =>
-        entryToNarrate(mentionableEntries(entriesCommittedIn(event), context), event) !== undefined,
+        entryToNarrate(userVisibleEntries(entriesCommittedIn(event), context), event) !== undefined,
     );
     return [
       ...commits.flatMap((commit) => narrateLostWrite(commit, context)),
@@ -58,7 +58,7 @@ function entryToNarrate(
 
 function pendingEntry(leader: LiveEvent, context: LiveContext): NamedEntry | undefined {
   return entryToNarrate(
-    mentionableEntries(entriesBetween(leader, leader.after.commitIndex), context),
+    userVisibleEntries(entriesBetween(leader, leader.after.commitIndex), context),
     leader,
   );
 }
@@ -143,7 +143,7 @@ export function pendingWriteText(leader: LiveEvent, context: LiveContext): strin
 
 function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
   const { nodeId, after, atMs } = commit;
-  const entries = mentionableEntries(entriesCommittedIn(commit), context);
+  const entries = userVisibleEntries(entriesCommittedIn(commit), context);
   const entry = entryToNarrate(entries, commit);
   if (entry === undefined) return [];
   const { name, index, term } = entry;
@@ -212,7 +212,7 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
   if (noopEntry === undefined) return [];
   const firstKnownIndex = commit.detail?.log[0]?.index ?? Infinity;
   return [...context.stateByNode.values()].flatMap((state) => {
-    const lostEntry = mentionableEntries(
+    const lostEntry = userVisibleEntries(
       entriesBetween(state, state.after.commitIndex),
       context,
     ).findLast(
@@ -242,7 +242,7 @@ export function orphanedWriteText(context: LiveContext): string | null {
     .toSorted((one, other) => other.after.term - one.after.term);
   if (oldLeader === undefined || runningNodes.length === 0) return null;
   const highestCommitIndex = Math.max(...runningNodes.map(({ after }) => after.commitIndex));
-  const entry = mentionableEntries(entriesBetween(oldLeader, highestCommitIndex), context).at(-1);
+  const entry = userVisibleEntries(entriesBetween(oldLeader, highestCommitIndex), context).at(-1);
   if (entry === undefined) return null;
   const holders = nodeIdsOf(runningNodes.filter((nodeState) => hasEntry(nodeState, entry)));
   const { nodeId, after } = oldLeader;

@@ -7,15 +7,15 @@ import { SessionPool } from "./session-pool.ts";
 export type CallerContext = RequestContext & { caller: Caller };
 
 /**
- * Creates the context in which the node handles an etcd client's requests. `sharesEntries` lets the
- * client's writes be batched with other writes into one log entry.
- * `onHistoryUpdate` does nothing here. Quorate's own clients use such updates to detect that the
- * cluster was restored from a backup, but etcd clients cannot.
+ * Creates the context in which the node handles an etcd client's requests. `mayShareLogEntries`
+ * lets the client's writes be batched with other writes into one log entry. `onHistoryUpdate` does
+ * nothing here. Quorate's own clients use such updates to detect that the cluster was restored from
+ * a backup, but etcd clients cannot.
  */
 export function contextFor(caller: Caller): CallerContext {
   return {
     caller,
-    sharesEntries: true,
+    mayShareLogEntries: true,
     allowsForwarding: true,
     onHistoryUpdate: () => undefined,
     whenWritable: (_requestId, build) => build(),

@@ -23,7 +23,7 @@ export async function sendKeysInSlices(
   for (let from = 0; from < keys.length && !call.isEnded; from += SLICE_KEYS) {
     const isLast = from + SLICE_KEYS >= keys.length;
     await new Promise<void>((resolve) => {
-      call.sendSlice(encode(head, keys, from), isLast, () => clock.soon(resolve));
+      call.sendReplyPart(encode(head, keys, from), isLast, () => clock.soon(resolve));
     });
     call.account.noteProgress();
   }

@@ -321,7 +321,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.openEndedCallCount += change;
     this.limits?.setOpenEndedCallCount(
       this.openEndedCallCount,
-      maxStreamsFor(this.account.largestBytes),
+      maxStreamsFor(this.account.maxReservationBytes),
     );
   }
 
@@ -356,7 +356,9 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    * budget that the user's other calls need.
    */
   #isStreamBufferFull(): boolean {
-    return this.#unsentBytes.stream >= Math.min(SATURATED_BYTES, this.account.largestBytes / 4);
+    return (
+      this.#unsentBytes.stream >= Math.min(SATURATED_BYTES, this.account.maxReservationBytes / 4)
+    );
   }
 
   #resumeBlockedStreams(): void {

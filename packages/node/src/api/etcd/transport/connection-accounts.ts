@@ -87,9 +87,9 @@ export class ConnectionAccounts {
     const { connections, watches, waiters } = connectionAccount.user.usage;
     // The budget may be full of this user's running requests. Those finish soon, so they must not
     // keep the user from connecting. The connection may therefore use the budget's emergency
-    // reserve, as long as the user's long-lived memory stays within `largestBytes`.
+    // reserve, as long as the user's long-lived memory stays within `maxReservationBytes`.
     const mayUseReserve =
-      connections + watches + waiters + connectionBytes <= connectionAccount.largestBytes;
+      connections + watches + waiters + connectionBytes <= connectionAccount.maxReservationBytes;
     return this.#connectionCharge.trySet(
       connectionAccount,
       "connections",

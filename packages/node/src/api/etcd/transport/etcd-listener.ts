@@ -79,11 +79,14 @@ export class EtcdListener implements Listener {
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
     // New sockets are not charged to the memory budget yet, so limit their number instead. Allow as
-    // many as would fit in `budget.strangers`, the memory pool for unauthenticated clients. With
-    // TLS, limit each remote host to 5/8 of these sockets, which matches its maximum share of that
-    // pool.
+    // many as would fit in `budget.unauthenticatedPool`, the memory pool for unauthenticated
+    // clients. With TLS, limit each remote host to 5/8 of these sockets, which matches its maximum
+    // share of that pool.
     const bytesPerConnection = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
-    const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytesPerConnection));
+    const totalMax = Math.max(
+      64,
+      Math.floor(budget.unauthenticatedPool.capacityBytes / bytesPerConnection),
+    );
     this.#unauthenticated = new UnauthenticatedSockets({
       limits: { totalMax, perAddressMax: hasCertificate ? (5 / 8) * totalMax : Infinity },
       helloTimeoutMs: options.greetingTimeoutMs,

@@ -73,14 +73,14 @@ export class JobScheduler {
   }
 
   #resumeWaitingJobs(): void {
-    const roundEndMs = this.#clock.nowMs() + this.#phaseMs;
+    const phaseEndMs = this.#clock.nowMs() + this.#phaseMs;
     this.iteration += 1;
     this.framesThisIteration = 0;
     this.#stepsThisPhase = 0;
     for (const queue of this.#waitingQueues.take()) {
-      this.#runQueue(queue, Math.min(roundEndMs, this.#clock.nowMs() + this.#phaseMs / 2));
+      this.#runQueue(queue, Math.min(phaseEndMs, this.#clock.nowMs() + this.#phaseMs / 2));
       if (queue.size > 0) this.#waitingQueues.add(queue);
-      if (this.#stepsThisPhase >= STEPS_PER_PHASE_MAX || this.#clock.nowMs() >= roundEndMs) break;
+      if (this.#stepsThisPhase >= STEPS_PER_PHASE_MAX || this.#clock.nowMs() >= phaseEndMs) break;
     }
     this.#deadlineMs = null;
     this.#stepsThisPhase = 0;

@@ -28,29 +28,29 @@ export class Semaphore {
    * called. Otherwise `onGranted` is called when it is granted.
    */
   acquire(weight: number, onGranted: () => void): Permit {
-    const claim: PermitState = {
+    const permit: PermitState = {
       isGranted: this.#waiting.size === 0 && this.#fits(weight),
       weight,
       onGranted,
-      shrink: (newWeight) => this.#shrink(claim, newWeight),
+      shrink: (newWeight) => this.#shrink(permit, newWeight),
       release: () => {
-        this.#waiting.delete(claim);
-        this.#shrink(claim, 0);
+        this.#waiting.delete(permit);
+        this.#shrink(permit, 0);
       },
     };
-    if (claim.isGranted) this.#used += weight;
-    else this.#waiting.add(claim);
-    return claim;
+    if (permit.isGranted) this.#used += weight;
+    else this.#waiting.add(permit);
+    return permit;
   }
 
   #fits(weight: number): boolean {
     return this.#used === 0 || this.#used + weight <= this.#capacity;
   }
 
-  #shrink(claim: PermitState, newWeight: number): void {
-    const freed = Math.max(0, claim.weight - newWeight);
-    claim.weight -= freed;
-    if (claim.isGranted) this.#used -= freed;
+  #shrink(permit: PermitState, newWeight: number): void {
+    const freed = Math.max(0, permit.weight - newWeight);
+    permit.weight -= freed;
+    if (permit.isGranted) this.#used -= freed;
     for (const next of this.#waiting) {
       if (!this.#fits(next.weight)) break;
       this.#waiting.delete(next);

@@ -116,7 +116,7 @@ export class SessionLimits {
     const { user } = account;
     const wideConnectionCount = (wideConnectionCountByUser.get(user) ?? 0) + 1;
     if (
-      wideConnectionCount * FLOW_CONTROL_WINDOWS.wideBytes > account.largestBytes / 8 ||
+      wideConnectionCount * FLOW_CONTROL_WINDOWS.wideBytes > account.maxReservationBytes / 8 ||
       isLowOnMemory(account)
     ) {
       return;
@@ -191,7 +191,7 @@ export class SessionLimits {
 
 function isLowOnMemory(account: Account): boolean {
   return (
-    account.user.usage.requests > account.largestBytes / 4 ||
+    account.user.usage.requests > account.maxReservationBytes / 4 ||
     !account.hasRoom("connections", 2 * FLOW_CONTROL_WINDOWS.wideBytes)
   );
 }

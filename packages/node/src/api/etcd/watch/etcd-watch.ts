@@ -5,7 +5,7 @@ import type { RevocableWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import type { WatchSyncState } from "../../../service/watch/watch-hub.ts";
 import type { Call } from "../rpc.ts";
-import { encodeEventBatch, toEtcdEvent, type Events } from "./event-parts.ts";
+import { encodeEventPart, toEtcdEvent, type Events } from "./event-parts.ts";
 import { estimateEncodedBytes, type EventMemory } from "./event-memory.ts";
 
 /**
@@ -218,7 +218,7 @@ export class EtcdWatch {
       this.#dropEventsAndOnlyMeasure();
     }
     if (this.#bufferedEvents.length > 0) {
-      this.#encodedEvents.push(encodeEventBatch(message.events, encoding));
+      this.#encodedEvents.push(encodeEventPart(message.events, encoding));
       this.#bufferedEvents = [];
     }
     if (this.#isRevisionIncomplete) return null;

@@ -47,7 +47,7 @@ export class EventMemory {
 
   /** The most memory that the budget can ever grant for one response. */
   get maxReservationBytes(): number {
-    return this.#account.largestBytes;
+    return this.#account.maxReservationBytes;
   }
 
   /** Whether the stream can have `bytes` in total now, counting the memory that it already holds. */

@@ -31,10 +31,7 @@ export function toEtcdEvent({ type, kv, prevKv }: WatchEvent): Events[number] {
 }
 
 /** Encodes `events` as one part. The result may be shared, and must not be changed. */
-export function encodeEventBatch(
-  events: readonly WatchEvent[],
-  encoding: Call["encoding"],
-): Buffer {
+export function encodeEventPart(events: readonly WatchEvent[], encoding: Call["encoding"]): Buffer {
   const part =
     ENCODED_PART_CACHE[encoding].get(events) ?? encode(events.map(toEtcdEvent), encoding);
   ENCODED_PART_CACHE[encoding].set(events, part);

@@ -39,7 +39,7 @@ export class WatchTable implements WatchSink {
    */
   readonly skipsCompacted = true;
   /** Each watch gets its events in a message of its own, as in etcd. */
-  readonly isSentPerWatch = true;
+  readonly sendsMessagePerWatch = true;
   readonly #options: WatchTableOptions;
   readonly #watches = new Map<WatchId, EtcdWatch>();
   /**

@@ -32,7 +32,7 @@ export type ExpectedReply = {
        * A lower `matchIndex` that a follower may report instead, as backpressure, if it is far
        * behind in applying entries.
        */
-      readonly heldBackIndex?: LogIndex;
+      readonly throttledMatchIndex?: LogIndex;
       readonly conflictTerm: Term | null;
       /** The highest index that the conflict hint may have. */
       readonly conflictIndexMax: LogIndex;
@@ -190,7 +190,7 @@ function matchesAppendReply(
     message.success === reply.success &&
     message.prevLogIndex === reply.prevLogIndex &&
     message.round === reply.round &&
-    [reply.matchIndex, reply.heldBackIndex].includes(message.matchIndex) &&
+    [reply.matchIndex, reply.throttledMatchIndex].includes(message.matchIndex) &&
     message.conflictTerm === reply.conflictTerm &&
     message.conflictIndex <= reply.conflictIndexMax
   );

@@ -9,7 +9,7 @@ import type {
 import type { PeerView, RaftView } from "../../../raft/index.ts";
 import { checkLeaderCommits } from "./commit-rules.ts";
 import type { ExpectedReply } from "./expected-replies.ts";
-import type { Step, PendingStep, StepWorld, TermAt } from "./step.ts";
+import type { Step, PendingStep, ClusterKnowledge, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
 import { entrySizeBytes, UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
 
@@ -27,9 +27,9 @@ export function followsSender(
  * The expected reply to AppendEntries (Raft Figure 2). Null if this server knows of a different
  * leader in the sender's term.
  * `step.referencedTerm` is the term of this server's own entry at `prevLogIndex`. In the result,
- * `heldBackIndex` is a lower `matchIndex` that a follower may report to slow the leader down.
+ * `throttledMatchIndex` is a lower `matchIndex` that a follower may report to slow the leader down.
  */
-export function expectedReply(
+export function expectedAppendEntriesReply(
   step: PendingStep & { readonly unappliedBytes?: number },
   from: NodeId,
   request: AppendEntries,
@@ -64,7 +64,7 @@ export function expectedReply(
   );
   const isBehindInApplying = unappliedBytesAfterAppend > UNAPPLIED_MAX_BYTES;
   const backpressure = isBehindInApplying
-    ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) }
+    ? { throttledMatchIndex: Math.min(matchIndex, before.lastApplied) }
     : {};
   return {
     ...baseReply,
@@ -129,7 +129,10 @@ export function checkReplyStep(
   step: Step,
   from: NodeId,
   reply: AppendEntriesReply,
-  { world, termAt }: { readonly world: Pick<StepWorld, "hasLostEntries">; readonly termAt: TermAt },
+  {
+    world,
+    termAt,
+  }: { readonly world: Pick<ClusterKnowledge, "hasLostEntries">; readonly termAt: TermAt },
 ): void {
   const { node, before, after } = step;
   const peerBefore = peerOf(before, from);

@@ -20,7 +20,7 @@ import {
   checkChunkReplyStep,
   checkReplyStep,
   truncationIndex,
-  expectedReply,
+  expectedAppendEntriesReply,
   followsSender,
 } from "./replication-rules.ts";
 import { RetirementRules } from "./retirement-rules.ts";
@@ -32,7 +32,7 @@ import {
   expectedReplyAfterStoring,
   logCoversSnapshot,
 } from "./snapshot-rules.ts";
-import type { Step, PendingStep, StepInput, StepWorld, TermAt } from "./step.ts";
+import type { Step, PendingStep, StepInput, ClusterKnowledge, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
 import {
   checkElected,
@@ -51,7 +51,7 @@ const PERSISTED: StepInput = { kind: "persisted" };
 
 export interface StepMonitorOptions {
   readonly config: RaftConfig;
-  readonly world: StepWorld;
+  readonly world: ClusterKnowledge;
   /** The read ids that this server has used, across restarts. */
   readonly usedReadIds: Set<RequestId>;
 }
@@ -63,7 +63,7 @@ export interface StepMonitorOptions {
  * step begins, or until the caller passes a view to `updateViewAndCheckStep`.
  */
 export class StepMonitor {
-  world: StepWorld;
+  world: ClusterKnowledge;
   readonly #core: RaftCore;
   readonly #termAt: TermAt;
   readonly #config: RaftConfig;
@@ -316,7 +316,7 @@ export class StepMonitor {
       case "PreVote":
         return expectedPreVote(pending, from, message, this.#leaderSilenceTicks);
       case "AppendEntries":
-        return expectedReply(
+        return expectedAppendEntriesReply(
           { ...pending, unappliedBytes: this.#core.bytesAfter(pending.before.lastApplied + 1) },
           from,
           message,

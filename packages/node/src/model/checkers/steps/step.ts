@@ -45,7 +45,7 @@ export interface Step extends PendingStep {
 export type TermAt = (index: LogIndex) => Term | null;
 
 /** Global knowledge that no single server has. */
-export interface StepWorld {
+export interface ClusterKnowledge {
   /** The latest committed configuration at or before `index`. */
   committedConfigurationAt(index: LogIndex): Configuration;
   /** Whether the disk of `node` has ever lost entries. */

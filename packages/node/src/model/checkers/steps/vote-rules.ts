@@ -2,7 +2,7 @@ import type { Configuration, NodeId, PreVote, PreVoteReply, RequestVote } from "
 import type { RaftView } from "../../../raft/index.ts";
 import { hasQuorum, isVoter } from "../../../raft/index.ts";
 import type { ExpectedReply } from "./expected-replies.ts";
-import type { Step, PendingStep, StepWorld } from "./step.ts";
+import type { Step, PendingStep, ClusterKnowledge } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
@@ -124,7 +124,7 @@ export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreV
  * (Raft §5.2, §6). The leader's vote for itself is taken for granted: the checker learns of votes
  * from messages, and the only voter of a cluster sends none.
  */
-export function checkElected({ node, before, after }: Step, world: StepWorld): void {
+export function checkElected({ node, before, after }: Step, world: ClusterKnowledge): void {
   if (before.role === "leader" || after.role !== "leader") return;
   const { currentTerm } = after;
   requireRule(
@@ -141,7 +141,7 @@ export function checkElected({ node, before, after }: Step, world: StepWorld): v
  */
 export function checkTick(
   { node, before, after }: Step,
-  world: StepWorld,
+  world: ClusterKnowledge,
   uncommittedConfigurations: () => readonly Configuration[],
 ): void {
   if (before.role === "leader") return;

@@ -9,7 +9,7 @@ import {
   checkLeaderContact,
   checkPeerDown,
   checkReplyStep,
-  expectedReply,
+  expectedAppendEntriesReply,
 } from "../../../../src/model/checkers/steps/replication-rules.ts";
 import { entryOf, peerOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
@@ -29,20 +29,35 @@ test("replication checker: predicts the AppendEntries reply for a matching log, 
     conflictIndexMax: 0,
     isRequired: false,
   };
-  const heartbeat = expectedReply(stepOf(LOG, {}, 1), "n2", appendEntries(), none);
+  const heartbeat = expectedAppendEntriesReply(stepOf(LOG, {}, 1), "n2", appendEntries(), none);
   assert.deepEqual(heartbeat, { ...agreed, matchIndex: 4 });
   const entries = [entryOf(6, 1), entryOf(7, 1)];
-  const append = expectedReply(stepOf(LOG, {}, 1), "n2", appendEntries({ entries }), none);
+  const append = expectedAppendEntriesReply(
+    stepOf(LOG, {}, 1),
+    "n2",
+    appendEntries({ entries }),
+    none,
+  );
   assert.deepEqual(append, { ...agreed, matchIndex: 7 });
   const refused = { ...answer, success: false, matchIndex: 0, isRequired: true };
-  const short = expectedReply(stepOf({ lastLogIndex: 2 }), "n2", appendEntries(), none);
+  const short = expectedAppendEntriesReply(
+    stepOf({ lastLogIndex: 2 }),
+    "n2",
+    appendEntries(),
+    none,
+  );
   assert.deepEqual(short, { ...refused, conflictTerm: null, conflictIndexMax: 3 });
   const later = stepOf({ ...LOG, currentTerm: 2 }, {}, 1);
-  const earlier = expectedReply(later, "n2", appendEntries(), none);
+  const earlier = expectedAppendEntriesReply(later, "n2", appendEntries(), none);
   const freeing = { term: 2, conflictTerm: null, conflictIndexMax: 0 };
   assert.deepEqual(earlier, { ...refused, ...freeing });
   assert.equal(
-    expectedReply(stepOf({ ...LOG, leaderId: "n3" }, {}, 1), "n2", appendEntries(), none),
+    expectedAppendEntriesReply(
+      stepOf({ ...LOG, leaderId: "n3" }, {}, 1),
+      "n2",
+      appendEntries(),
+      none,
+    ),
     null,
   );
 });
@@ -53,7 +68,7 @@ test("replication checker: expects a conflict hint to stay above the commit inde
   const hint = (commitIndex: number): unknown => {
     const step = stepOf({ lastLogIndex: 6, lastLogTerm: 4, commitIndex, currentTerm: 5 }, {}, 3);
     const request = appendEntries({ term: 5, prevLogTerm: 2 });
-    const answer = expectedReply(step, "n2", request, termAt);
+    const answer = expectedAppendEntriesReply(step, "n2", request, termAt);
     assert.ok(answer?.type === "AppendEntriesReply");
     assert.equal(answer.conflictTerm, 3);
     return answer.conflictIndexMax;

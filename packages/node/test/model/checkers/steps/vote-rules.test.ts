@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Configuration, RequestVote } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../../../src/raft/index.ts";
-import type { StepWorld } from "../../../../src/model/checkers/steps/step.ts";
+import type { ClusterKnowledge } from "../../../../src/model/checkers/steps/step.ts";
 import {
   checkElected,
   checkPreVoteReplyStep,
@@ -159,13 +159,13 @@ test("vote checker: catches a voter that does not campaign at its election timeo
 });
 
 test("vote checker: catches a candidate that becomes leader without a quorum of votes (§5.2, §6)", () => {
-  const votes = (...voters: string[]): StepWorld => ({
+  const votes = (...voters: string[]): ClusterKnowledge => ({
     ...WORLD,
     voteOf: (term, voter) => (term === 2 && voters.includes(voter) ? "n1" : null),
   });
   const campaigns = { role: "candidate", currentTerm: 2, votesGranted: 1 } as const;
   const leads = { role: "leader", votesGranted: null } as const;
-  const elected = (view: Partial<RaftView>, world: StepWorld): void => {
+  const elected = (view: Partial<RaftView>, world: ClusterKnowledge): void => {
     checkElected(stepOf({ ...campaigns, ...view }, leads), world);
   };
   const joint = configurationOf({ voters: ["n1", "n2"], votersOutgoing: ["n3", "n4", "n5"] });

@@ -188,7 +188,7 @@ export class LockQueue {
         return revision;
       }
       onWait();
-      this.#call.noteWaiting();
+      this.#call.noteWaitingForLock();
       const ranges = [predecessor.key, key].map((watchedKey) => ({
         key: watchedKey,
         rangeEnd: SINGLE_KEY_RANGE_END,

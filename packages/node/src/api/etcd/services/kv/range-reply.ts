@@ -274,7 +274,7 @@ export class RangeReply {
     this.#unsentBytes = slice.length;
     return new Promise((resolve) => {
       this.#endWaitForSend = resolve;
-      call.sendSlice(slice.subarray(0, length), isLast, () => {
+      call.sendReplyPart(slice.subarray(0, length), isLast, () => {
         this.#unsentBytes = 0;
         call.account.noteProgress();
         if (this.#isFinished) this.#memory.release();

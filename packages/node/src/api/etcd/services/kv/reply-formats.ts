@@ -40,10 +40,10 @@ const delimitedFieldTag = (field: number): number => field * 8 + 2;
 
 /** `field` is the protobuf field number under which the reply holds its records. */
 const grpcFormat = (field: number): ReplyFormat => ({
-  sizeOf: (records) => (version, keysOnly) => {
-    const keyBytes = records.keyBytesOf(version);
-    const valueBytes = keysOnly ? 0 : records.bytesOf(version) - keyBytes;
-    return delimitedFieldSize(recordSize(keyBytes, valueBytes, records.fieldsOf(version)));
+  sizeOf: (records) => (recordHandle, keysOnly) => {
+    const keyBytes = records.keyBytesOf(recordHandle);
+    const valueBytes = keysOnly ? 0 : records.bytesOf(recordHandle) - keyBytes;
+    return delimitedFieldSize(recordSize(keyBytes, valueBytes, records.fieldsOf(recordHandle)));
   },
   writeHead(output, start, { key, valueBytes, fields }) {
     let at = writeTagAndVarint(
@@ -121,8 +121,8 @@ function writeTagAndVarint(output: Buffer, start: number, tag: number, value: nu
 const JSON_RECORD_OVERHEAD_BYTES = 128;
 
 const JSON_FORMAT: ReplyFormat = {
-  sizeOf: (records) => (version, keysOnly) => {
-    const bytes = keysOnly ? records.keyBytesOf(version) : records.bytesOf(version);
+  sizeOf: (records) => (recordHandle, keysOnly) => {
+    const bytes = keysOnly ? records.keyBytesOf(recordHandle) : records.bytesOf(recordHandle);
     return JSON_RECORD_OVERHEAD_BYTES + Math.ceil((bytes * 4) / 3);
   },
   writeHead(output, at, { key, valueBytes, fields, isFirst }) {

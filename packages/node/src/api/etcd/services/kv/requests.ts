@@ -143,8 +143,10 @@ function translateBranches(
  * serializable read. A transaction that has only compares stays linearizable.
  */
 export function isSerializable({ success, failure }: etcd.TxnRequest): boolean {
-  const steps = [...success, ...failure];
-  return steps.length > 0 && steps.every((step) => step.requestRange?.serializable === true);
+  const operations = [...success, ...failure];
+  return (
+    operations.length > 0 && operations.every((step) => step.requestRange?.serializable === true)
+  );
 }
 
 /**

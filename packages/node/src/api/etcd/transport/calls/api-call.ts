@@ -26,7 +26,7 @@ import { RequestReader, type RequestReceiver } from "./request-reader.ts";
  */
 export interface Route {
   readonly name: MethodName;
-  readonly meteredType: MeteredType;
+  readonly metricsLabel: MeteredType;
   readonly method: Method<unknown, object, MethodKind>;
   readonly handler: (...args: unknown[]) => Promise<unknown>;
 }
@@ -187,7 +187,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     // keep-alive streams could exhaust that reserve. Such streams are charged to the `connections`
     // category, and may not use the reserve once that category exceeds a quarter of the account's
     // limit.
-    const isOverShare = use === "connections" && account.usage[use] > account.largestBytes / 4;
+    const isOverShare =
+      use === "connections" && account.usage[use] > account.maxReservationBytes / 4;
     const isEssential = essential !== "no" && !isOverShare;
     const shortfall = this.#memory.trySet(account, use, this.#overheadBytes(), isEssential);
     if (shortfall !== null) this.end(new ShortfallError(shortfall));
@@ -227,7 +228,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     this.#adjustUnsentBytes(countedBytes);
   }
 
-  sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
+  sendReplyPart(bytes: Buffer, isLast: boolean, onSent: () => void): void {
     if (this.isEnded) return onSent();
     this.#onSliceSent = onSent;
     this.#transport.write(bytes, () => this.#notifySliceSent());
@@ -281,7 +282,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   /** Call when a lock or campaign has written its key, and now only waits for other clients. */
-  noteWaiting(): void {
+  noteWaitingForLock(): void {
     this.#largeRequestPermit?.release();
   }
 
@@ -364,6 +365,6 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (meter === undefined || this.#hasRecordedMetrics) return;
     this.#hasRecordedMetrics = true;
     const durationMs = this.mayRunIndefinitely ? null : clock.nowMs() - this.#startMs;
-    meter.onRequest(this.#route.meteredType, toMeteredCode(error), durationMs);
+    meter.onRequest(this.#route.metricsLabel, toMeteredCode(error), durationMs);
   }
 }

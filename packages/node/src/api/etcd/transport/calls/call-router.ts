@@ -6,7 +6,7 @@ import type { Handlers } from "../../rpc.ts";
 import { ApiCall, type CallContext, type CallTransport, type Route } from "./api-call.ts";
 import type { ApiConnection } from "../api-connection.ts";
 import { type Exchange, reply } from "../exchange.ts";
-import { GatewayWire, replyWithJsonError } from "./gateway-wire.ts";
+import { GatewayCallTransport, replyWithJsonError } from "./gateway-wire.ts";
 import { GrpcWire, refuseGrpc } from "./grpc-wire.ts";
 import { withWriteProgress } from "./sliced-wire.ts";
 
@@ -31,7 +31,7 @@ export class CallRouter {
       const method = METHODS[name] as Route["method"];
       const unimplemented = (): Promise<never> => Promise.reject(unknownMethod(method.path));
       const handler = (handlers[name] ?? unimplemented) as Route["handler"];
-      const route: Route = { name, meteredType: `etcd.${name}`, method, handler };
+      const route: Route = { name, metricsLabel: `etcd.${name}`, method, handler };
       this.#byGrpcPath.set(method.path, route);
       for (const path of method.routes) this.#byGatewayPath.set(path, route);
     }
@@ -59,16 +59,18 @@ export class CallRouter {
     } else {
       this.#start(
         route,
-        new GatewayWire(exchange, route.method, this.#context.gate.maxTxnOps),
+        new GatewayCallTransport(exchange, route.method, this.#context.gate.maxTxnOps),
         connection,
       );
     }
   }
 
-  #start(route: Route, wire: CallTransport, connection: ApiConnection): void {
+  #start(route: Route, transport: CallTransport, connection: ApiConnection): void {
     const isStream = route.name === "Watch" || route.name === "Observe";
-    const callWire = isStream ? withWriteProgress(wire, () => call.account.noteProgress()) : wire;
-    const call: ApiCall = new ApiCall(route, callWire, connection, this.#context);
+    const callTransport = isStream
+      ? withWriteProgress(transport, () => call.account.noteProgress())
+      : transport;
+    const call: ApiCall = new ApiCall(route, callTransport, connection, this.#context);
     call.start();
   }
 }

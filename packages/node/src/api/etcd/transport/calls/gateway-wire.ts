@@ -36,7 +36,7 @@ const HTTP_STATUSES: Readonly<Record<number, HttpStatus>> = {
  * The HTTP input and output of one call to etcd's JSON gateway. A streaming call sends each
  * response as one line of JSON.
  */
-export class GatewayWire implements CallTransport {
+export class GatewayCallTransport implements CallTransport {
   readonly encoding = "json";
   readonly input: Readable;
   readonly output: Writable;

@@ -13,25 +13,33 @@ type Output = Pick<CallTransport, "write" | "finish">;
  * `onProgress` between slices. A single large write would report nothing until its last byte was
  * sent, so a client that reads slowly would look stalled.
  */
-export function withWriteProgress(wire: CallTransport, onProgress: () => void): CallTransport {
-  const { input, output, metadata, framing, encoding } = wire;
-  const encode = (response: object): Buffer => wire.encode(response);
-  return { input, output, metadata, framing, encoding, encode, ...slicedOutput(wire, onProgress) };
+export function withWriteProgress(transport: CallTransport, onProgress: () => void): CallTransport {
+  const { input, output, metadata, framing, encoding } = transport;
+  const encode = (response: object): Buffer => transport.encode(response);
+  return {
+    input,
+    output,
+    metadata,
+    framing,
+    encoding,
+    encode,
+    ...slicedOutput(transport, onProgress),
+  };
 }
 
 export function slicedOutput(output: Output, onProgress: () => void): Output {
   const queue: { bytes: Buffer; readonly onSent: () => void }[] = [];
-  let unsentBytes = 0;
+  let inFlightBytes = 0;
   const writeNext = (): void => {
-    for (let [next] = queue; next !== undefined && unsentBytes < SLICE_BYTES; [next] = queue) {
+    for (let [next] = queue; next !== undefined && inFlightBytes < SLICE_BYTES; [next] = queue) {
       const { bytes, onSent } = next;
       const isLast = bytes.length <= SLICE_BYTES;
       const slice = isLast ? bytes : bytes.subarray(0, SLICE_BYTES);
       if (isLast) queue.shift();
       else next.bytes = bytes.subarray(SLICE_BYTES);
-      unsentBytes += slice.length;
+      inFlightBytes += slice.length;
       output.write(slice, () => {
-        unsentBytes -= slice.length;
+        inFlightBytes -= slice.length;
         (isLast ? onSent : onProgress)();
         writeNext();
       });

@@ -46,11 +46,11 @@ export interface FrameSink {
  * reassembles frames that were sent as Fragments. The data of a large Fragment goes straight to
  * that reader, so that it is not buffered twice.
  */
-export class AdmittedFrames {
+export class AdmissionReader {
   readonly #admission: FrameAdmission;
   readonly #sink: FrameSink;
   /** The nested reader for the frames that Fragments carry. Null in the nested reader itself. */
-  readonly #fragmentReader: AdmittedFrames | null;
+  readonly #fragmentReader: AdmissionReader | null;
   #chunks: Uint8Array[] = [];
   /** Position in the first chunk. */
   #chunkOffset = 0;
@@ -74,7 +74,7 @@ export class AdmittedFrames {
     this.#admission = admission;
     this.#sink = sink;
     this.#fragmentReader =
-      fragmentSink === null ? null : new AdmittedFrames(admission, fragmentSink, null);
+      fragmentSink === null ? null : new AdmissionReader(admission, fragmentSink, null);
   }
 
   get isWaiting(): boolean {
