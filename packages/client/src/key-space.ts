@@ -56,7 +56,7 @@ import { rethrowToCaller } from "./runtime/caller-stack.ts";
 export class KeySpace {
   readonly #deps: ClientDependencies;
 
-  /** Applications do not call this: they create a `QuorateClient`. */
+  /** @internal Applications do not call this: they create a `QuorateClient`. */
   constructor(deps: ClientDependencies) {
     this.#deps = deps;
   }

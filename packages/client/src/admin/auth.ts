@@ -77,7 +77,7 @@ const ADD_USER_OPTIONS = [...CANCELLATION_OPTION_NAMES, "password", "roles"];
 export class Auth {
   readonly #calls: ClientCalls;
 
-  /** Use `client.auth`. */
+  /** @internal Use `client.auth`. */
   constructor(calls: ClientCalls) {
     this.#calls = calls;
   }

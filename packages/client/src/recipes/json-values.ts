@@ -101,7 +101,7 @@ export class JsonValues<Value, Input = Value> {
   readonly #validate: ValidateFunction<Value>;
   readonly #decode: Decoder<Value>;
 
-  /** Applications call `client.json(validator)` instead. */
+  /** @internal Applications call `client.json(validator)` instead. */
   constructor(deps: ClientDependencies, validator: Validator<Value, Input> | undefined) {
     this.#deps = deps;
     this.#validate = toValidateFunction(validator);
