@@ -71,8 +71,9 @@ function findConflict(zones: readonly Zone[]): readonly [Zone, Zone] | null {
   for (const zone of zones) {
     if (zone.firstEndTime < zone.lastCallTime) continue;
     const enclosing = lastZoneStartingBefore(forward, zone.lastCallTime);
-    if (enclosing !== undefined && zone.firstEndTime < enclosing.lastCallTime)
+    if (enclosing !== undefined && zone.firstEndTime < enclosing.lastCallTime) {
       return [enclosing, zone];
+    }
   }
   return null;
 }

@@ -339,8 +339,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     if (leaderAddress === null || this.#request.nodeRequirement === "any") return null;
     const endpoint = this.#context.nodes.followLeaderHint(leaderId, leaderAddress);
     if (endpoint === null) return null;
-    if (this.#request.nodeRequirement === "leader" && !this.#context.nodes.mayWriteTo(endpoint))
+    if (this.#request.nodeRequirement === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) {
       return null;
+    }
     if (this.#triedEndpoints?.includes(endpoint) !== true) return endpoint;
     this.#context.nodes.forgetLeader(endpoint);
     return null;

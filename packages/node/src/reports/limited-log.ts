@@ -26,8 +26,9 @@ export function rateLimitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
     const bucket = bucketsByKind.get(kind) ?? { tokens: BURST, atMs: nowMs, skipped: 0 };
     const tokens = Math.min(BURST, bucket.tokens + (nowMs - bucket.atMs) / REFILL_INTERVAL_MS);
     const { skipped } = bucket;
-    if (tokens < 1)
+    if (tokens < 1) {
       return void bucketsByKind.set(kind, { tokens, atMs: nowMs, skipped: skipped + 1 });
+    }
     bucketsByKind.set(kind, { tokens: tokens - 1, atMs: nowMs, skipped: 0 });
     log[level](skipped === 0 ? fields : { ...fields, skipped }, text);
   };

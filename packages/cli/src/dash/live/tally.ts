@@ -16,8 +16,9 @@ import {
  */
 export function tallyOf(latestEvent: LiveEvent, context: LiveContext): Tally | null {
   const { nodeId, after, detail, configuration } = latestEvent;
-  if (after.votes !== null)
+  if (after.votes !== null) {
     return { counted: "votes", ...countVoters(configuration, after.votes.from) };
+  }
   if (after.role !== "leader" || detail === undefined) return null;
   const confirmedBy = readIndexConfirmers(detail, context);
   if (confirmedBy !== null) return confirmationsTally(latestEvent, confirmedBy);

@@ -18,11 +18,11 @@ const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
 
 /**
- * A watcher. `sink` is its connection. With `isSentPerWatch`, each watch on that connection gets a
+ * A watcher. `sink` is its connection. With `sendsMessagePerWatch`, each watch on that connection gets a
  * separate message.
  */
 interface PacedWatcher {
-  readonly sink: { readonly isSentPerWatch?: boolean };
+  readonly sink: { readonly sendsMessagePerWatch?: boolean };
 }
 
 /**
@@ -85,7 +85,7 @@ export class FanOutPacer<W extends PacedWatcher> {
 function pausesByRecipient(watchers: readonly PacedWatcher[]): Map<object, number> {
   const pauses = new Map<object, number>();
   for (const watcher of watchers) {
-    if (watcher.sink.isSentPerWatch === true) pauses.set(watcher, PAUSE_MS_PER_WATCH);
+    if (watcher.sink.sendsMessagePerWatch === true) pauses.set(watcher, PAUSE_MS_PER_WATCH);
     else pauses.set(watcher.sink, PAUSE_MS_PER_CONNECTION);
   }
   return pauses;
