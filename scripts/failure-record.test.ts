@@ -41,7 +41,7 @@ class Tree {
 const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
 
 test(
-  "FailureRecord: when a run fails, the saved diff reproduces the source files as they were at the start of the run",
+  "FailureRecord: a failed run saves a diff of the uncommitted changes that existed when the run started",
   { skip },
   (t) => {
     const tree = new Tree(t);

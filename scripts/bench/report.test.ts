@@ -18,7 +18,7 @@ function measured(system: string, round: number, perSecond: number): Measurement
   return { system, workload: "put-1", round, figures, costs };
 }
 
-test("bench: a ratio is the median of the per-round ratios, not the ratio of two medians", () => {
+test("bench: the report compares two systems round by round, and shows the median of those ratios", () => {
   // The machine was slow in the second round, for both.
   const ours = [measured("a", 1, 300), measured("a", 2, 60), measured("a", 3, 330)];
   const theirs = [measured("b", 1, 100), measured("b", 2, 30), measured("b", 3, 110)];
@@ -76,7 +76,7 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
   ]);
 });
 
-test("bench: node order and machine speed do not bias the CPU comparison between followers", () => {
+test("bench: the comparison of two followers' CPU use is not biased by their order or by changes in machine speed", () => {
   // The second place costs a fifth more, and the machine is half as fast in the second round.
   const judged = (ourCost: number) =>
     summarizeFollowers(

@@ -64,7 +64,7 @@ test("build output still passes its integrity check in a copy of the project fol
   assert.ok(new Inventory(copy, "saved.json").isIntact("v1"));
 });
 
-test("build inventory: an emptied output file counts as damaged even with the ignoresSizes option", (t) => {
+test("build inventory: the ignoresSizes option lets an output file change size, but an empty file still counts as damaged", (t) => {
   const { root, inventory } = finishStep(t, { ignoresSizes: true });
   fs.writeFileSync(join(root, "out/bin/tool"), "a longer program");
   assert.ok(inventory.isIntact("v1"));

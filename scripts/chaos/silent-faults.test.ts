@@ -18,7 +18,7 @@ test("chaos: reports a kind of fault that never took effect", () => {
   assert.deepEqual(seen, { ofSilentKinds: [], shapes: [] });
 });
 
-test("chaos: reports a specific fault that has had no effect after three attempts", () => {
+test("chaos: reports a fault variant that was injected three times and never took effect", () => {
   const miss = { fault: leader, outcome: idle };
   const hit = { fault: one, outcome: fired };
   assert.deepEqual(findUnfiredFaults(PAUSES, [hit, miss, miss]).shapes, []);

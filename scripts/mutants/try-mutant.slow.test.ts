@@ -31,7 +31,7 @@ function testThat(name: string, body: string): readonly TestRef[] {
   return [{ file: relative(ROOT, path), title: "the fixture test passes" }];
 }
 
-test("mutation testing: a mutant counts as caught if a test fails only with the mutation", async () => {
+test("mutation testing: a mutant counts as caught if it makes a passing test fail", async () => {
   const noticing = testThat("noticing", 'if (answer !== 42) throw new Error("another");');
   assert.equal((await tryMutant(MUTANT, noticing)).kind, "caught");
   assert.equal((await tryMutant(MUTANT, testThat("blind", ""))).kind, "missed");
@@ -42,7 +42,7 @@ test("mutation testing: a mutant is reported as unusable if its test already fai
   assert.ok(attempt.kind === "unfit" && attempt.why.endsWith("is red anyway"));
 });
 
-test("mutation testing: a nonzero exit code catches a mutant only if the original code passes", async () => {
+test("mutation testing: a mutant does not count as caught if the test also exits nonzero on the unmutated code", async () => {
   const anyway = await tryMutant(MUTANT, testThat("anyway", "process.exitCode = 3;"));
   assert.equal(anyway.kind, "unfit");
   const leaves = testThat("broken", `if (${IS_BROKEN}) process.exitCode = 3;`);

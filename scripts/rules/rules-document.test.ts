@@ -57,7 +57,7 @@ test("rules document: the generator reports rules that lack tests or code, and t
   assert.equal(updateDocument(DOCUMENT, TESTS, () => null).faults.length, 2);
 });
 
-test("rules document: a 'Rules:' comment applies to the test directly below it, or else to the whole file", () => {
+test("rules document: a 'Rules:' comment applies to the test directly below it, or to the whole file if no test is there", () => {
   const tag = "// Rules: ";
   const source = `${tag}4, S5\ntest(\n  \`Vote: \${one} "x"\`, f);\n${tag}40\ncontract("x", f);\n`;
   assert.deepEqual(parseRuleTags(source), [

@@ -19,7 +19,7 @@ function ended(
 
 const ofFile = (name: string) => ({ name, file: SHARED_PROCESS, nesting: 0 });
 
-test("test runner: the report omits the wrapper suite of each file that runs in a shared process", () => {
+test("test runner: when test files share a process, the report shows their tests without the suite that wraps each file", () => {
   const events = new SharedEvents(FILES);
   const inner = { name: "a claim", file: "/one.test.ts", nesting: 1 };
   const reported = events.translate(ended("test:fail", inner, { type: "test" }));
@@ -30,7 +30,7 @@ test("test runner: the report omits the wrapper suite of each file that runs in 
   assert.equal(events.unloadable, 0);
 });
 
-test("test runner: reports a test file that fails to load or that ends the shared process", () => {
+test("test runner: reports a failure if a test file cannot be loaded, or exits the process that it shares with other files", () => {
   const events = new SharedEvents(FILES);
   const suite = { type: "suite", failureType: "testCodeFailure" } as const;
   const unloadable = ended("test:fail", ofFile("one.test.ts"), suite);

@@ -4,7 +4,7 @@ import { collectNames, unknownNames } from "./manual-names.ts";
 
 const names = await collectNames();
 
-test("names in the manual: existing commands, flags, settings and variables are accepted", () => {
+test("the manual's check for unknown names accepts real commands, flags, settings and environment variables", () => {
   const text = [
     "`quorate member add n4 a:1 --learner -o json`, `quorated --join`, `npm test -- --long`",
     '`QUORATE_ENDPOINTS`, `data-dir`, `{ "log-level": "warn" }`, `--if-rev`',

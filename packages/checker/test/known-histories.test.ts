@@ -423,7 +423,7 @@ test("the checker rejects a history with two writes at the same log index, unles
   assert.equal(kind, "linearizable");
 });
 
-test("reads are checked against the initial state in the history's header", () => {
+test("the linearizability checker takes the keys' initial values from the history's header", () => {
   const header: HistoryHeader = { history: 1, initial: [{ key: "x", value: "0", revision: 4 }] };
   assert.equal(
     check("A 0 9 get x 0\nA 10 12 put x 1\nA 13 15 get x 1", header).kind,
@@ -476,7 +476,7 @@ test("the checker's time budget is measured with the injected clock", () => {
   assert.ok(verdict.kind === "unknown" && verdict.why === "time", formatVerdict(verdict));
 });
 
-test("linearizability checker: orders operations by revision if a retry makes log indexes misleading", () => {
+test("linearizability checker: orders operations by revision when their log indexes give the wrong order", () => {
   const operations = read(`
     A 0 9 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
     B 10 19 [{"kind":"delete","key":"x"},{"revision":2,"deleted":true}]
@@ -496,7 +496,7 @@ test("linearizability checker: orders operations by revision if a retry makes lo
   assert.ok(verdict.kind === "linearizable" && verdict.tier === "witness", formatVerdict(verdict));
 });
 
-test("an inconclusive linearizability check reports where a replay in log order first fails", () => {
+test("when the linearizability checker gives up, it replays the operations in log order and reports the first that fails", () => {
   const writers = Array.from({ length: 9 }, (_, at) => `W${at} 0 100 cas x v${at} v${at + 1} ok`);
   const operations = read([...writers, "A 0 100 put x v0"].join("\n")).map(
     (operation, at) => ({ ...operation, index: at + 1 }) as Operation,

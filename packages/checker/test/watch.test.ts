@@ -134,7 +134,7 @@ test("watch checker: matches events to writes by their exact bytes, whether give
   assert.equal(problemOf(confused), "watchPhantom");
 });
 
-test("watch checker: if one stream delivers an unacknowledged write, the other streams must too", () => {
+test("watch checker: reports a gap when one watch sees a write with an unknown outcome and another watch skips it", () => {
   const op = { kind: "put", key: "d", value: "7" } as const;
   const unknown: Operation = { client: "u", call: 60, op, outcome: "info" };
   const one = watch({ events: [...ALL, put(6, "d", "7")] }, "one");

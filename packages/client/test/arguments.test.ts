@@ -218,7 +218,7 @@ test("subscribe rejects invalid options when it is called", async (t) => {
   );
 });
 
-test("a null option means the default, and one options object works for both reads and writes", async (t) => {
+test("the client treats a null option as unset, and lets put() and get() share one options object", async (t) => {
   const { client, nodes } = await setUp(t);
   const shared = { timeoutMs: 5000, consistency: "stale", maxStalenessMs: Infinity } as const;
   await client.put("k", "v", shared);
@@ -275,7 +275,7 @@ test("endpoints are trimmed, and a malformed endpoint is rejected with a hint", 
   }
 });
 
-test("a client with no endpoints can write only after status(address) gives it a node", async (t) => {
+test("a client created without endpoints cannot write until it learns of a node through a status(address) call", async (t) => {
   const { nodes } = await setUp(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());

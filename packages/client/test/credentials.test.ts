@@ -134,7 +134,7 @@ test("the client rejects security options that would expose a password or be sil
   }
 });
 
-test("options: QUORATE_CREDENTIALS is the default, and supplies the endpoints", async () => {
+test("options: by default, the client takes its endpoints from the credentials in QUORATE_CREDENTIALS", async () => {
   const withVariable = (value: string, options?: QuorateClientOptions): QuorateClient =>
     new QuorateClient(options, { ...systemPlatform, defaultCredentials: () => value });
   for (const value of [`${saved("shop.creds", TEXT)}\r`, TEXT]) {

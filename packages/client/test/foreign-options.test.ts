@@ -106,7 +106,7 @@ test("an option that a method does not support is rejected, and the error sugges
     ],
   ]));
 
-test("an option passed in the wrong argument is rejected, and the error says where it belongs", () =>
+test("when a client method gets an option in the wrong argument, the error names the right argument", () =>
   assertRefused([
     ["as the first argument", "watch", "users/", { prefix: true }],
     ["as the first argument", "deleteRange", ALL_KEYS, USERS],

@@ -76,7 +76,7 @@ test("lease: counts as lost after its TTL if keep-alives get no reply", async (t
   assert.ok(group.node(0).count("LeaseKeepAlive") > 0);
 });
 
-test("lease: the signal is already aborted when a paused process resumes after the TTL", async (t) => {
+test("lease: when the client's process was paused for a whole TTL, lease.signal is aborted as soon as the process resumes", async (t) => {
   const { client, stop } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   stop(TTL_MS / 2);

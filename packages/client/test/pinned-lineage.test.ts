@@ -8,7 +8,7 @@ function helloOf(bootId: string, epochs: readonly Epoch[]): Hello {
   return { ...clientHello("n2", bootId), clusterId: "c", ...directory, epochs };
 }
 
-test("a client can switch from a cloned node to the original only if they share a cluster history", () => {
+test("a client that has used a copy of a node accepts the original node only if both report a common history epoch", () => {
   const epoch = { number: 1, id: 7, revision: 0 };
   for (const [epochs, kind] of [
     [[epoch], undefined],

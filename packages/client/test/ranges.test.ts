@@ -187,7 +187,7 @@ test("range reads fail on an aborted signal or a compacted revision", async (t) 
   });
 });
 
-test("a key, a prefix, a from/to range and ALL_KEYS map to the right key and rangeEnd", async (t) => {
+test("the client converts a single key, a prefix, a from/to range or ALL_KEYS into a request's key and rangeEnd fields", async (t) => {
   const group = await pagingCluster(t);
   const client = clientOf(t, group);
   const cases = [

@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  "put: keeps retrying until a node with a trusted certificate is available",
+  "put: if the only running node has an untrusted certificate, the client retries until a trusted node starts",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS, OURS, FOREIGN);

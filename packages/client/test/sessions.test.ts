@@ -213,7 +213,7 @@ test("session: at most 6 sessions with 64 writes each are in flight, and writes 
   await untilCount(leader, "CloseSession", 6);
 });
 
-test("session: if an extra session cannot be opened, writes continue in the first session", async (t) => {
+test("session: if the client cannot open a second session for a burst of writes, it sends them all in the first session", async (t) => {
   const { group, client } = await start(t);
   const answerPuts = holdPuts(group, (node, request) =>
     request.type === "OpenSession" && group.sessionId > 0
@@ -230,7 +230,7 @@ test("session: if an extra session cannot be opened, writes continue in the firs
   );
 });
 
-test("session: the client stops opening an extra session if the write that needs it is cancelled", async (t) => {
+test("session: cancelling a write that is waiting for a second session also cancels the attempt to open that session", async (t) => {
   const { group, client, leader } = await start(t, 1);
   await client.put("k", "v");
   holdPuts(group, (node, request) =>
@@ -248,7 +248,7 @@ test("session: the client stops opening an extra session if the write that needs
   }
 });
 
-test("session: the client keeps a second session open only until that session's writes finish", async (t) => {
+test("session: the client opens a second session for a burst of writes, and closes that session when the writes finish", async (t) => {
   const { group, client, leader } = await start(t);
   const answerPuts = holdPuts(group, (node, request) => {
     const reply = group.answer(node, request);
@@ -333,7 +333,7 @@ test("session: cancelling one write while the session opens does not fail the ot
   assert.equal(leader.count("OpenSession"), 1);
 });
 
-test("session: a cancelled write's unanswered OpenSession request does not block the next write", async (t) => {
+test("session: if a write is cancelled while it waits for a session to open, the next write still succeeds", async (t) => {
   const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);

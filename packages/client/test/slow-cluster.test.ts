@@ -43,7 +43,7 @@ for (const [title, isSlow, ofClient, ofCall, seconds] of [
   });
 }
 
-test("session: the client does not resend OpenSession to a cluster that runs with --slow", async (t) => {
+test("session: when the cluster runs with --slow, the client waits for the reply to OpenSession instead of resending the request", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.hello = { isSlow: true };

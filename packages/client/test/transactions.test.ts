@@ -224,7 +224,7 @@ test("a request that an older node does not support is not sent, and fails with 
   assert.deepEqual(await waiting, { revision: 8 });
 });
 
-test("client: a read that needs a newer server version is sent to the only upgraded node, even while another member is down", async (t) => {
+test("client: when only one node is new enough to support a read request, the client finds that node despite a down member", async (t) => {
   const group = await cluster(t);
   const upgraded = group.node(2);
   await Promise.all([group.node(1).stop(), upgraded.stop()]);

@@ -246,7 +246,7 @@ test("watch: moves from a partitioned node to a node that has a leader", async (
   assert.equal(second.request.startRevision, 11);
 });
 
-test("watch: does not switch nodes while every node is too slow to serve a read", async (t) => {
+test("watch: the client stays on its unresponsive node if the other nodes do not answer reads either", async (t) => {
   // The test decides when the client checks its watch's node.
   const checks: (() => void)[] = [];
   const stepped = steppedPlatform();

@@ -77,7 +77,7 @@ test("put: follows a former leader's redirect to the new leader", async (t) => {
   assert.equal(group.node(1).count("Status"), asked, "no search was needed");
 });
 
-test("put: is not sent to a restarted node until that node has caught up", async (t) => {
+test("put: the client writes to a restarted node only after that node reaches the last revision the client saw", async (t) => {
   const group = await cluster(t);
   const restarted = group.node(1);
   for (const node of group.nodes) node.hello = { epochs: [{ number: 1, id: 7, revision: 0 }] };
@@ -231,7 +231,7 @@ test("put: waits for a leader with one long-poll status request instead of repea
   );
 });
 
-test("put: many writes that wait for a leader share the same status requests", async (t) => {
+test("put: while 200 writes wait for a leader, the client sends only a few status requests to find that leader", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, group);

@@ -19,7 +19,7 @@ test("the simulator's self-test notices when the election safety check is disabl
   assert.deepEqual(others, []);
 });
 
-test("the simulator's self-test notices when the coverage check is disabled", async (t) => {
+test("the simulator's self-test fails if the coverage check never reports a missing event", async (t) => {
   t.mock.method(Coverage.prototype, "missing", () => []);
   const [blind, ...others] = await blindSpots();
   assert.match(blind ?? "", /^an idle campaign is not reported as missing elections, /u);

@@ -51,7 +51,7 @@ test(
   },
 );
 
-test("chaos on loopback: a restarted node gets its own network faults back, and no others", async (t) => {
+test("chaos on loopback: after a node restarts, the harness reinjects only the network faults that involve that node", async (t) => {
   const network = new LoopbackNetwork("a test");
   const clusters: ChaosCluster[] = [];
   const cluster = await start(makeFolder(t, clusters), network);

@@ -64,7 +64,7 @@ for (const { title, end } of ENDS) {
 }
 
 test(
-  "chaos: an interrupted test stops its nodes, even when Linux namespaces are not used",
+  "chaos: SIGINT makes the test harness stop its nodes when they run without Linux namespaces",
   { skip },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-interrupt-"));

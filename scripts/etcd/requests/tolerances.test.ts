@@ -9,7 +9,7 @@ function namesOf(name: MethodName, message: Fields, theirs: string, ours: string
   return "names" in result ? result.names : null;
 }
 
-test("etcd comparison: tolerates Quorate's key length limit only for puts and single-key permissions", () => {
+test("etcd comparison: Quorate may differ from etcd by refusing a long key only in a put or a single-key permission grant", () => {
   const key = Buffer.alloc(4097, "k");
   const open = { key, rangeEnd: Buffer.of(0) };
   const limits = REFUSALS.find(({ differs }) => differs === "limits");

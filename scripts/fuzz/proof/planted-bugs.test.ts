@@ -112,7 +112,7 @@ test("fuzz: finds an unexpected exception, a hang and a round-trip mismatch", as
   }
 });
 
-test("fuzz: finds a gRPC handler that decodes a compressed request without limiting its field count", async () => {
+test("fuzz: catches a planted bug that lets a small compressed gRPC request allocate too much memory", async () => {
   const targets = etcdRequestTargets(({ request }, message) => {
     try {
       return request.decode(message);
@@ -132,7 +132,7 @@ test("fuzz: a regular expression that takes quadratic time is found", async () =
   assert.match((await firstFinding(target)).what, /^TooCostly: .* takes/u);
 });
 
-test("fuzz: a target that refuses its own valid seed inputs is reported", async () => {
+test("fuzz: the fuzzer reports a failure if the code under test rejects a seed input that is supposed to be valid", async () => {
   const target = messagesTarget("messages", [Uint8Array.of(0x91, 0x7f)]);
   const { what } = await firstFinding(target);
   assert.match(

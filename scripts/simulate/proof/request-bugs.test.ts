@@ -8,7 +8,7 @@ import { script } from "../../terminal/run-script.ts";
 /** CI runs 200. */
 const SEEDS = "60";
 
-test("simulations catch a bug where snapshots omit a change made at the compaction revision", async (t) => {
+test("simulations catch a bug where a snapshot loses a change whose revision equals the compaction revision", async (t) => {
   const environment = await MutantEnvironment.open(LOST_CHANGE_MUTANT);
   t.after(() => environment.close());
   const { stdout } = await script("simulate", environment.variables).run(

@@ -17,7 +17,7 @@ test("restore: when the target falls in a gap in the archive, the error suggests
   assert.match(JSON.stringify(error), /--to \S+:03\.000Z.*--to \S+:08\.000Z +\(revision 8/u);
 });
 
-test("a restore error that lists the archive's time ranges warns that they may contain gaps", () => {
+test("when a restore error lists the time ranges that an archive covers, it warns that the ranges may have gaps", () => {
   const lineages = [{ folder: "c/h", span: { from: BEFORE, to: AFTER } }];
   for (const kind of ["ambiguous", "outside"] as const) {
     assert.match(
@@ -27,7 +27,7 @@ test("a restore error that lists the archive's time ranges warns that they may c
   }
 });
 
-test("no restore point is suggested if the archive is missing or is damaged from its start", () => {
+test("a restore error suggests no revision to restore if the archive contains nothing restorable", () => {
   assert.equal(
     restoreRefusedError("a", { kind: "outside", histories: [] }).message,
     "there is no archive in a",

@@ -109,7 +109,7 @@ test("point-in-time restore: does not use a backup that includes a delete made a
   }
 });
 
-test("point-in-time restore: when the clock jumped back before the first backup, the error suggests restoring by revision", async () => {
+test("point-in-time restore: fails and suggests --to-rev if the cluster's clock jumped backwards before archiving began", async () => {
   const { cluster, archive, restart } = setUp("before");
   for (const errorMs of [40_000, 0]) {
     cluster.clockErrorMs = errorMs;
@@ -147,7 +147,7 @@ test("archive: refuses to restore to a future time, even if the leader's clock o
   assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
-test("point-in-time restore: refuses a time outside the archive even after an idle cluster's clock jumps", async () => {
+test("point-in-time restore: a clock jump on an idle cluster does not make times outside the archive restorable", async () => {
   const { cluster, clock, archive, kill, restart, outcomeAt } = setUp("quiet jump");
   await restart();
   cluster.write();
@@ -199,7 +199,7 @@ test("archive: a point-in-time restore warns of missing changes if the clock may
   }
 });
 
-test("point-in-time restore: warns that leases may be too new, even if a node's clock was slow", async () => {
+test("point-in-time restore: warns that leases may be newer than the requested time, even if a node's clock ran behind", async () => {
   const { cluster, clock, kill, restart, warningsAt } = setUp("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.
@@ -218,7 +218,7 @@ test("point-in-time restore: warns that leases may be too new, even if a node's 
   }
 });
 
-test("archive: a restore to an early point in time does not read all of the later log segments", async () => {
+test("archive: a point-in-time restore skips log segments that were written well after the requested time", async () => {
   const { cluster, clock, archive, restart, outcomeAt } = setUp("groups");
   for (let step = 0; step < 55; step++) {
     if (step === 0 || step === 40) await restart();
@@ -261,7 +261,7 @@ test("archiver: lease renewals are batched for minutes, while other changes are 
   await assertArchived();
 });
 
-test("archiver: does not miss a lease expiry that the node is still applying", async () => {
+test("archiver: a lease expiry reaches the archive even if the archiver reads the log while the node is applying the expiry", async () => {
   const { cluster, clock, archive, restart } = setUp("partly applied");
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await restart();

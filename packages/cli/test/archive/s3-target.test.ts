@@ -182,7 +182,7 @@ test("S3: after a request is rejected for clock skew, later requests are signed 
   assert.match(String(requests[1]?.headers["x-amz-date"]), /^20000101T12/u);
 });
 
-test("S3: a conditional create succeeds despite a lost reply or a conflicting concurrent request", async (t) => {
+test("S3: creating an object succeeds if a retry finds that the object already exists with the same content", async (t) => {
   const exists = refusal(412, "PreconditionFailed");
   const conflict = refusal(409, "ConditionalRequestConflict");
   const { target } = await scriptedTarget(t, [
@@ -250,7 +250,7 @@ test("S3: a multipart upload survives an outage, but aborts if its final 200 rep
   );
 });
 
-test("S3: a download keeps retrying through an outage, unless the server has never replied", async (t) => {
+test("S3: a download keeps retrying if the server has replied before, and otherwise gives up after three attempts", async (t) => {
   const { target } = await scriptedTarget(t, [...OUTAGE, reply(200, "value")], {
     failsFast: false,
   });

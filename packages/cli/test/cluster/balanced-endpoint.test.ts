@@ -51,7 +51,7 @@ test("when a load balancer routes a status request to a dead or paused node, the
   );
 });
 
-test("behind a load balancer, a node that refuses direct connections is reported as unreachable, not down", () => {
+test("when the CLI uses a load balancer, a node that it cannot connect to directly is reported as unreachable, not down", () => {
   const status = statusOf("n2", IDS, {
     faults: [{ peer: "n1", direction: "to", dropRate: 1, delayMs: 0 }],
   });

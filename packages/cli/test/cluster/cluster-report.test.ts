@@ -428,7 +428,7 @@ test("cluster status: a node that is loading its data is shown as starting, with
   assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
 });
 
-test("a waiting CLI counts node startup and catch-up as progress, but ignores new writes and terms", () => {
+test("while the CLI waits for a cluster, a node that is starting or catching up counts as progress, but a new write or term does not", () => {
   const moves = (...nodes: readonly NodeObservation[]): string =>
     progressFingerprint(reportCluster(nodes));
   assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));

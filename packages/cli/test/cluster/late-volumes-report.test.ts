@@ -23,7 +23,7 @@ function remedyOf(report: ClusterReport, wanted: string): string {
   return causes.find(({ code }) => code === wanted)?.remedy ?? "";
 }
 
-test("cluster status: suggests 'member promote' for an unconfirmed replacement node", () => {
+test("cluster status: suggests 'member promote' for a replacement node that is still a provisional voter", () => {
   const report = reportCluster(IDS.map((id) => answered(id)));
   assert.equal(report.health, "healthy");
   assert.match(report.nodes[2]?.note ?? "", /^provisional.*member promote n3\.0a1b2c$/u);

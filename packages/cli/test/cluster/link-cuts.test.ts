@@ -29,7 +29,7 @@ test("link cuts: the sender and the receiver both get a rule to drop the link's 
   ]);
 });
 
-test("link cuts: a full partition is described by its sides, and a partial partition by its links", () => {
+test("link cuts: a full partition is printed as groups of nodes, and a partial partition as a list of cut links", () => {
   const halves = cutsBetween([
     ["n4", "n1"],
     ["n2", "n3", "n5"],

@@ -9,7 +9,7 @@ import { writeRunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { processTable } from "../../src/cluster/reports/nodes-table.ts";
 import { storeCluster } from "../local-cluster/stored-folders.ts";
 
-test("'quorate ps': the exit reason 'SIGTERM by quorate down' is printed unchanged, even when the CLI runs through npx", (context) => {
+test("'quorate ps': under npx, 'quorate down' in a node's exit reason is not rewritten as 'npx quorate down'", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory, createdAt } = storeCluster(stateRoot, "demo");
   writeRunFile(join(directory, "nodes", "n1"), {

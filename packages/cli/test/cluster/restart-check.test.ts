@@ -42,7 +42,7 @@ test("a rolling restart may proceed even if the leader's whole log has been comp
   assert.equal(obstaclesOf({ n2: { logTail: [] } }), "");
 });
 
-test("rolling restart check: a store size warning does not hide a fault that blocks the restart", () => {
+test("rolling restart check: still reports each fault that blocks a restart when the store is also near its quota", () => {
   const faults: readonly (readonly [Changes, RegExp])[] = [
     [{ n3: { storageState: "full" } }, /^n3 cannot write/u],
     [{ n3: { storageState: "stalled" } }, /^n3's disk is stalled$/u],
@@ -70,7 +70,7 @@ test("a rolling restart does not proceed until the restarted node and the other 
   assert.equal(obstaclesOf(inbound), "n1 has no connection to n3 yet");
 });
 
-test("a rolling restart waits for members to reach a fixed commit index, even as new writes commit", () => {
+test("a rolling restart treats a member as caught up once it reaches a commit index noted earlier, not the latest one", () => {
   const at = (commitIndex: number, n3: Partial<NodeStatus>): ClusterReport => {
     const log = { commitIndex, lastApplied: commitIndex, lastLogIndex: commitIndex };
     const peers = statusOf("n2", IDS).peers.map((peer) => ({ ...peer, matchIndex: commitIndex }));

@@ -70,7 +70,7 @@ test("during joint consensus, failure tolerance also requires a majority of the 
   );
 });
 
-test("three nodes tolerate no failure if one disk is full or the link between the followers is cut", () => {
+test("a three-node cluster is reported as tolerating no failure if a disk is full or the followers' link is cut", () => {
   assert.equal(
     describeFaultTolerance(reportOf({ n1: { storageState: "full" }, n2: {}, n3: {} })),
     "3/3 up, 1 out of space; tolerates no failure",

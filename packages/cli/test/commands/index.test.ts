@@ -37,7 +37,7 @@ test("commands: only the invoked command is loaded, regardless of the position o
   assert.deepEqual(await loadedFor("get", "--help"), ["get"]);
 });
 
-test("commands: all commands are loaded for help, completion or an unknown command name", async () => {
+test("commands: the CLI loads every command when it handles help, shell completion or an unknown command name", async () => {
   const all = await loadedFor();
   assert.ok(all.length > 20);
   for (const args of [["help", "get"], ["complete", "bash", ""], ["gte", "x"], ["--help"]]) {

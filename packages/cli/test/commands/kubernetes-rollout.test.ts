@@ -53,7 +53,7 @@ function runRollout(status: object, node: object = {}, variables: object = {}): 
   return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
 }
 
-test("Kubernetes rollout script: tolerates a nearly full store on release 0.2.0, but no other problem", () => {
+test("Kubernetes rollout script: proceeds if a 0.2.0 cluster's only problem is a nearly full store, and stops for any other problem", () => {
   assert.match(runRollout({}), /evicted/u);
   for (const [status, node] of [
     [{ reasons: ["prod-1 is paused", NEARLY_FULL] }, {}],
@@ -67,7 +67,7 @@ test("Kubernetes rollout script: tolerates a nearly full store on release 0.2.0,
   }
 });
 
-test("Kubernetes rollout script: deletes an unready pod directly only if a quorum would remain", () => {
+test("Kubernetes rollout script: deletes an unready pod only if the cluster keeps its quorum without that pod", () => {
   const unready = { READY: "False" };
   assert.match(
     runRollout({ lossesSafe: 0 }, { health: "down", role: null }, unready),

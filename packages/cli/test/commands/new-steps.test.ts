@@ -70,7 +70,7 @@ test("quorate new --update: new nodes are added before old nodes are removed, ev
   assert.deepEqual(paste(ended, { members: "n2:voter n3:voter" }), ["10.0.0.4 enable quorate"]);
 });
 
-test("quorate new --update: when addresses change, the printed steps restart nodes one at a time or warn of an outage", async (t) => {
+test("quorate new --update: after an address change, prints steps for a rolling restart, or warns if an outage is needed", async (t) => {
   const named = await (await createFolder(t, THREE)).update("n1=a n2=b n3=10.0.0.3:7002");
   const hosts = ["a", "b", "10.0.0.3"];
   assert.deepEqual(paste(named), [
@@ -121,7 +121,7 @@ test("quorate new --update: when one of two nodes on a host is removed, the othe
   assert.equal(folder.read("quorate-n1.service"), unit);
 });
 
-test("quorate new --update: a systemd unit file left over from version 0.2.0 is used only if the user opts in", async (t) => {
+test("quorate new --update: the printed restart steps ignore a systemd unit left by version 0.2.0 unless the user opts in", async (t) => {
   const folder = await createFolder(t, "a b");
   const restarts = (ended: Ended): string[] => paste(ended).filter((call) => call !== "healthy");
   folder.write("quorate-n2.service", "[Unit]\n");

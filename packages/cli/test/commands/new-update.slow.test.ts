@@ -365,7 +365,7 @@ async function editAndUpdate(t: TestContext, platform: PlatformName, seed: numbe
 }
 
 for (const platform of PLATFORMS) {
-  test(`quorate new --update: keeps random user edits and updates all other files (${platform})`, async (t) => {
+  test(`quorate new --update: regenerates the files without losing the user's edits, in a randomized test (${platform})`, async (t) => {
     for (let seed = 1; seed <= 3; seed += 1) await editAndUpdate(t, platform, seed);
   });
 }

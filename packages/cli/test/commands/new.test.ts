@@ -82,7 +82,7 @@ test("quorate new: a second run recreates missing files, and keeps the key and e
   assert.deepEqual([folder.read("cluster.key"), folder.read("quorate.service")], [key, "edited"]);
 });
 
-test("quorate new: refuses an existing folder if the node list or cluster differs, or if the key is missing or damaged", async (t) => {
+test("quorate new: refuses to overwrite a folder that describes a different cluster or lacks a valid cluster.key", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   const before = [folder.read("cluster.key"), folder.read("quorate.json")];

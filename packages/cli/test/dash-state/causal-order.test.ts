@@ -126,7 +126,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed().slice(-2), ["cluster is no longer partitioned", "n2 found n1"]);
   });
 
-  it("dashboard: lists a disconnect before a crash that happened much later", () => {
+  it("dashboard: when a node goes down five seconds after a peer lost contact with it, the two events are listed in that order", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.pass(5_000);
@@ -134,7 +134,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
-  it("dashboard: lists a pre-vote rejection after the candidate's latest request", () => {
+  it("dashboard: when a candidate has asked for pre-votes twice, a new rejection is listed after the second request", () => {
     const cluster = new SyntheticCluster(THREE);
     const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
     const details = { candidateId: "n3", term: 8, preVote: true };

@@ -44,7 +44,7 @@ test("dashboard: a removed node is hidden once it is neither running nor replyin
   assert.deepEqual(shown(), cluster.ids, "it is a member again");
 });
 
-test("dashboard: a rebuilt cluster is announced once, and the old cluster's terms and log are dropped", () => {
+test("dashboard: when the cluster is rebuilt, the event feed says so once, and the old terms and log are cleared", () => {
   const cluster = stopped();
   const old = cluster.state.feed.length;
   for (const id of THREE) {
@@ -72,7 +72,7 @@ test("dashboard: a rebuilt cluster is announced once, and the old cluster's term
   );
 });
 
-test("dashboard: detects that the local cluster was rebuilt, even if an added node replies first", () => {
+test("dashboard: detects a rebuilt local cluster even if the first reply comes from a node that the old cluster did not have", () => {
   const cluster = stopped();
   const address = addressOf("n4");
   cluster.input({ kind: "local", nodes: [{ id: "n4", address, state: "running", pid: 4 }] });

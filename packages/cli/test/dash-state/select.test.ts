@@ -26,7 +26,7 @@ describe("dashboard view: cluster health", () => {
     assert.equal(healthOf(cluster), "connecting");
   });
 
-  it("dashboard: shows 'noLeader' if a quorum is up without a leader, and tracks how long that lasts", () => {
+  it("dashboard: when a majority is up but has no leader, shows 'noLeader' and how long the leader has been missing", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(["n2"], { role: "follower", leaderId: null, electionTimerLeft: 0.5 });
     cluster.pass(1_200);

@@ -79,7 +79,7 @@ describe("dashboard state: the status and connection of a node", () => {
     assert.equal(cluster.state.links.get(addressOf("n1"))?.status, null);
   });
 
-  it("a report of an unknown kind leaves the dashboard state unchanged", () => {
+  it("the dashboard ignores a node's report if it does not recognize the report's kind", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const before = cluster.state;
     const report = { kind: "weather" } as unknown as LinkReport;
@@ -94,7 +94,7 @@ describe("dashboard state: the status and connection of a node", () => {
     assert.deepEqual(cluster.feed(), []);
   });
 
-  it("repeated connection refusals report the node as down only once", () => {
+  it("when a node keeps refusing connections, the dashboard reports only once that the node is down", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.end("n3", "refused", "connection refused");

@@ -111,7 +111,7 @@ function assertDrawn(scene: Scene, size: { columns: number; rows: number }): voi
 }
 
 describe("diagram: layout of arbitrary clusters", () => {
-  it("a random diagram has exactly the requested size and no overlapping boxes, down to 40x14", () => {
+  it("diagrams of random clusters have the requested size and no overlapping boxes, on screens of 40x14 or larger", () => {
     const size = fc.oneof(
       fc.record({ columns: fc.nat(200), rows: fc.nat(55) }),
       fc.record({

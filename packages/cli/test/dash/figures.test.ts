@@ -40,7 +40,7 @@ test("dashboard: the node table marks a joining voter, and shows no election tim
   assert.match(screenOf(press()), /n4 .*\+ joining +7 .*\n.*n5 .*◇ learner +7 .*0\.4ms - /u);
 });
 
-test("dashboard: uses a separate client to read keys from each node", (t) => {
+test("dashboard: keeps one client per node for looking up keys", (t) => {
   const clients = new LookupClient(() => createStreamClient(["127.0.0.1:7001"]));
   t.after(() => clients.close());
   const [n1, n2] = SITUATIONS.partitioned().press().view.rows;

@@ -19,7 +19,7 @@ function partition(cluster: SyntheticCluster): void {
 }
 
 describe("the dashboard's live cluster diagram", () => {
-  it("the diagram shows only the message rates measured by receivers, and no individual messages", () => {
+  it("the dashboard diagram shows a link's message rate only if the receiving node has measured that rate", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const peers = statusOf("n1", FIVE).peers.map((peer) => ({
       ...peer,
@@ -59,7 +59,7 @@ describe("the dashboard's live cluster diagram", () => {
     assert.equal(cluster.view().rows[1]?.condition, "staleLeader");
   });
 
-  it("the diagram keeps dead nodes on their side of a partition, without counting them for a quorum", () => {
+  it("the dashboard diagram does not count dead nodes when it shows which side of a partition has a quorum", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     partition(cluster);
     for (const id of ["n1", "n5"]) cluster.refuse(id);
@@ -74,7 +74,7 @@ describe("the dashboard's live cluster diagram", () => {
     assert.deepEqual([nodes[0]?.role, nodes[0]?.electionTimer], ["down", null]);
   });
 
-  it("the diagram combines the delay and loss injected at both ends of a link, per direction", () => {
+  it("when both ends of a link inject delay and loss, the dashboard diagram shows the combined effect", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const weak: Omit<LinkFault, "peer" | "direction"> = { dropRate: 0.5, delayMs: 20 };
     cluster.report(["n1"], { faults: [{ ...weak, peer: "n2", direction: "to" }] });

@@ -33,7 +33,7 @@ test("dashboard events page: keeps its scroll position as events arrive, and app
   assert.match(screen(), /1 of 4.*\n.*second +│\n│ +│/u);
 });
 
-test("dashboard: a command shows its effect before it runs, and is refused when read-only or frozen", async () => {
+test("dashboard: describes what a command will do, and runs the command only after the user confirms", async () => {
   const { press, commands, screen, dashboard } = driven();
   const steps = [
     [["t"], /make n1 the leader\? its log is up to date/u, "y", "move-leader -- n1"],

@@ -5,7 +5,7 @@ import { MemoryTerminal } from "./terminal.ts";
 
 const SIZE = { columns: 5, rows: 3 };
 
-test("repaint: the terminal shows each screen, with nothing left of the previous one", async () => {
+test("repaint: drawing a new screen leaves no text from the previous screen in the terminal", async () => {
   const terminal = new MemoryTerminal(SIZE.columns, SIZE.rows);
   terminal.stdout.write("stale\nstale");
   let before: Screen | null = null;

@@ -19,7 +19,7 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
   ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
 }
 
-test("dashboard: fills in the leader's newest log entries from a follower's report", () => {
+test("dashboard: the leader's log includes new entries that so far only a follower has reported", () => {
   const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
   for (const line of lines) assert.match(line, /│7┃7│7│ /u);
 });

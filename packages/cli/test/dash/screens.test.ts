@@ -90,7 +90,7 @@ describe("dashboard screens: a cluster under load", () => {
     }
   });
 
-  it("the first page shows the diagram and every row for one to nine nodes", () => {
+  it("the dashboard's first page fits the cluster diagram and one row per node, for clusters of one to nine nodes", () => {
     for (let count = 1; count <= 9; count += 1) {
       const cluster = new SyntheticCluster(Array.from({ length: count }, (_, at) => `n${at + 1}`));
       cluster.report();
@@ -125,7 +125,7 @@ describe("dashboard screens: a cluster under load", () => {
     assert.match(screen(), /leads term 7[^]*n1 +connected 1 \(\+7 similar\).*\n.*found n1/u);
   });
 
-  it("dashboard: slow-disk events are merged into one line, but an event about lost data files gets its own line", () => {
+  it("dashboard: an event about lost data files is not merged with the slow-disk events before it", () => {
     const { cluster, screen } = SITUATIONS.healthy();
     const names = ["persistSlow", "persistSlow", "filesLost"] as const;
     cluster.events(
@@ -135,7 +135,7 @@ describe("dashboard screens: a cluster under load", () => {
     assert.match(screen(), /persistSlow 0 \(\+1 similar\).*\n.*filesLost/u);
   });
 
-  it("the keys page shows 'loading', not an empty store, when only log entries have been fetched", () => {
+  it("the dashboard's keys page shows 'loading' until the keys have been fetched", () => {
     const lookups = { ...NO_LOOKUPS, nodeId: "n1", entries: [] };
     const lines = draw({ ...driven().press("5"), lookups }, SIZES[0]);
     assert.match(lines.join("\n"), /312 total.*\n│ loading/u);

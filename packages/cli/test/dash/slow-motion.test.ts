@@ -70,7 +70,7 @@ test("dashboard: when the user rewinds the timeline, the replay shows the last e
   assert.match(await after("e"), /FROZEN[^]*slow motion/u);
 });
 
-test("a replay that loads late does not interrupt an open prompt or switch the page", async () => {
+test("an election replay does not open if the user moves to a prompt or another page while the replay loads", async () => {
   const { press, dashboard } = withEpisodes();
   press("e", "w");
   await dashboard.player.loaded;

@@ -17,7 +17,7 @@ test("diff: shows each change with two lines of context", () => {
   assert.equal(diff("abcdefghijklmn", "abcXefghijlmn"), "…, b, c,-d,+X, e, f,…, i, j,-k, l, m,…");
 });
 
-test("diff: both inputs can be reconstructed from the diff of short random values", () => {
+test("diff: the diff of two short random texts contains the lines of both texts, in order", () => {
   const random = new SeededRandom("diff");
   const draw = (): string[] =>
     Array.from({ length: random.below(4) }, () => random.pick(["a", "b", "c"]));

@@ -37,7 +37,7 @@ function fastForward(player: StoryPlayer): void {
   for (let frame = 0; frame < 100; frame += 1) player.animate(DAY_MS);
 }
 
-test("Raft demo: without the current-term commit rule, Figure 8 shows an old-term entry being committed and then overwritten", () => {
+test("Raft demo: the Figure 8 scenario loses a committed entry when a leader may commit old-term entries by counting replicas", () => {
   const [n1, n2] = figure8.steps.at(-1)?.frameAt(1).scene.nodes ?? [];
   assert.deepEqual(
     [n1?.commitIndex, n1?.internals?.log[1]?.term, n2?.internals?.log[1]?.term],

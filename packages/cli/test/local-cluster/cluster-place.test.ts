@@ -98,7 +98,7 @@ for (const [writer, asWritten] of WRITERS) {
   });
 }
 
-test("a renamed cluster folder still counts as the original, even if a copy exists", (context) => {
+test("when a cluster's folder is copied and then renamed, the CLI can still tell the original from the copy", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   cpSync(directory, join(stateRoot, "a-copy"), { recursive: true });
@@ -106,7 +106,7 @@ test("a renamed cluster folder still counts as the original, even if a copy exis
   assert.deepEqual([kindOf(stateRoot, "renamed"), kindOf(stateRoot, "a-copy")], ["own", "copy"]);
 });
 
-test("a cluster refuses to start if its original folder is gone and two copies remain", (context) => {
+test("a cluster whose folder was copied twice and then deleted does not start until only one copy remains", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   for (const name of ["one", "two"]) cpSync(directory, join(stateRoot, name), { recursive: true });
@@ -138,7 +138,7 @@ test("a symlink to a cluster folder opens that cluster under its real name", (co
   assert.deepEqual(readdirSync(stateRoot), ["alias"]);
 });
 
-test("after the CLI's state folder is moved, an external data directory is still found, whether or not the data was moved too", (context) => {
+test("after its state folder is moved, the CLI still finds cluster data that is stored outside that folder", (context) => {
   const home = temporaryFolder(context);
   const stateRoot = join(home, "state", "quorate");
   storeCluster(stateRoot, "demo", { directory: join(home, "data") });

@@ -121,7 +121,7 @@ test("deleting a cluster: an external data directory is kept if nothing shows wh
 });
 
 for (const moved of ["nodes", "nodes/n1", "nodes/n1/data"]) {
-  test(`deleting a copied cluster: keeps the original's data even if ${moved} is a shared symlink`, (context) => {
+  test(`deleting a copy of a cluster keeps the original's data, even if ${moved} is a symlink to the same place in both`, (context) => {
     const stateRoot = temporaryFolder(context);
     const { directory } = storeCluster(stateRoot, "demo");
     const disk = join(temporaryFolder(context), "disk");

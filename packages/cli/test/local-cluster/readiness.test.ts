@@ -56,6 +56,6 @@ test("waiting for nodes to start fails with a 'checkFailed' error when the total
   assert.equal(error.message, "n1 is not ready after 100 ms: it is at 43 %");
 });
 
-test("readiness: with detachIfSlow, the CLI stops waiting for a slow node instead of failing", async (context) => {
+test("readiness: with detachIfSlow, the CLI stops waiting for a slow-starting node and reports no error", async (context) => {
   assert.equal(await waitFor(context, { detachIfSlow: true }), null);
 });

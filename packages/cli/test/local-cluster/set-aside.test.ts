@@ -70,7 +70,7 @@ for (const isOutside of [false, true]) {
     assert.equal(files.length, Object.keys(before).length + 1);
   });
 
-  test(`local restore ${where}: an unfinished restore keeps both old and new data if a node has bootstrapped`, async (t) => {
+  test(`local restore ${where}: cleanup after an interrupted restore deletes nothing if a node has already loaded the backup`, async (t) => {
     for (const waiting of [[], ["n1"]]) {
       const { root, storeNew, settle } = asideCluster(t, isOutside);
       storeNew("/backup.snap", waiting);
@@ -80,7 +80,7 @@ for (const isOutside of [false, true]) {
     }
   });
 
-  test(`local restore ${where}: follows relative symlinks to delete the old data`, async (t) => {
+  test(`local restore ${where}: deletes the old cluster's data even if that data is behind a relative symlink`, async (t) => {
     for (const name of ["nodes", "nodes/n1", "nodes/n1/data"]) {
       const { root, directory, storeNew, settle } = asideCluster(t, isOutside, (folder) => {
         const [link, target] = [join(folder, name), join(folder, "..", "elsewhere")];

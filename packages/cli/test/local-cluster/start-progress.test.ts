@@ -44,14 +44,14 @@ test("start progress: the progress file is ignored unless it is valid and from t
   assert.equal(readStartProgress(runningNode(context, "n1", null)), null);
 });
 
-test("an unreachable node is shown as starting only if its process has never replied", (context) => {
+test("a node that does not reply is shown as 'starting', unless it has already replied since it was launched", (context) => {
   const node = runningNode(context, "n1", null);
   assert.equal(inferStartProgress(node, null)?.percent, 0);
   assert.ok(node.run !== null);
   assert.equal(inferStartProgress({ ...node, run: { ...node.run, bootId: "b" } }, null), null);
 });
 
-test("start progress: a few starting nodes are listed individually, and many are summarized", (context) => {
+test("start progress: shows each node's percentage when two nodes are starting, and a summary when six are", (context) => {
   const nodes = [7, 8, 9, 10, 11, 12].map((percent) =>
     runningNode(context, `n${percent}`, at(percent)),
   );

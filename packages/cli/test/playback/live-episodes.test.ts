@@ -146,7 +146,7 @@ test("election replay: a dead leader is shown as 'down' at first, and as 'killed
   assert.deepEqual(await drawn(later), ["follower", currentTerm, lastLogIndex]);
 });
 
-test("dashboard: can replay the last election and the last write, even when opened after heavy traffic has filled the trace buffers", async () => {
+test("dashboard: can still replay the last election after hundreds of writes have filled the nodes' trace buffers", async () => {
   const real = new TracedCluster({ seed: 2, size: 3, segmentCells: 3000 });
   real.kill(real.settle());
   const leader = real.settle();

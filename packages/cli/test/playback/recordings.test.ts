@@ -20,7 +20,7 @@ for (const [name, killed] of [
   ["failover", "n3"],
   ["failover-179b542", "n2"],
 ] as const) {
-  test(`recording ${name}: the replay finds the latest election and write at a given time`, async () => {
+  test(`recording ${name}: given a time, the replay finds the last election and the last write up to that time`, async () => {
     const { episodes, rewindBuffer } = await replayOf(failoverRecording(name));
     const changeMs =
       rewindBuffer.moments.find(({ cluster }) => cluster.report.leader?.term === 2)?.atMs ?? 0;

@@ -57,7 +57,7 @@ test("HTML report: the timeline marks faults, uses readable role names, and list
   assert.match(page, /<td>5 s<\/td><td>n1 leads term 8.*\n.*<td>5 s<\/td><td>n3 leads term 9/u);
 });
 
-test("HTML report: a node's pause starts at the node's last message, not when the pause was detected", async () => {
+test("HTML report: shows a node as paused from the time of its last message, not from when the pause was detected", async () => {
   const { cluster, summary } = recorded();
   cluster.report();
   cluster.pass(1_000);

@@ -25,7 +25,7 @@ function installed(root: string) {
   return { script, local, within: join(root, "project/src"), elsewhere: join(root, "elsewhere") };
 }
 
-test("command hints start with quorate only if PATH resolves to this program", (context) => {
+test("suggested commands use the plain name 'quorate' only if the 'quorate' on the PATH is the running program", (context) => {
   const root = temporaryFolder(context);
   const { script, local, elsewhere } = installed(root);
   const environment = { PATH: `/nowhere:${local}` };

@@ -63,7 +63,7 @@ test("hints: text that mentions quorate without being a command is left unchange
   }
 });
 
-test("hints: help examples are rewritten to use 'npx quorate', without adding --name", () => {
+test("hints: examples in help text get the 'npx' prefix, but not the selected cluster's --name flag", () => {
   const named = hints();
   named.setCluster("ux");
   const text = "Usage: quorate [options]\n  quorate up -n 5\n  zcat x.gz | quorate check-history -";

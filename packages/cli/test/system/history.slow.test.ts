@@ -154,7 +154,7 @@ test("the history, del and revert commands work against a real node", async (con
   );
 
   await context.test(
-    "quorate revert: skips a key that has since been given a lease, and explains how to restore that key by hand",
+    "quorate revert: skips a key that was attached to a lease after the target revision",
     async () => {
       const lease = await client.grantLease(600_000);
       await client.put("ttl/gone", "", { lease });
@@ -194,7 +194,7 @@ test("the history, del and revert commands work against a real node", async (con
   );
 
   await context.test(
-    "del: offers no undo if the preceding revision is already compacted",
+    "del: warns the user when the revision needed to undo the delete is already compacted",
     async () => {
       const isTold = async (): Promise<true | null> => {
         const before = await fill("gone/");

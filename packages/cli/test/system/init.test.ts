@@ -11,7 +11,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";
 
-test("quorate init: the same daemon flags bootstrap a secure cluster, restart it and replace a wiped node", async (t) => {
+test("quorate init: a secure cluster's daemons use the same flags at first start, after a restart and after a disk wipe", async (t) => {
   const nodes: Daemon[] = [];
   t.after(async () => {
     if (!t.passed) for (const node of nodes) t.diagnostic(node.outputTail);

@@ -61,7 +61,7 @@ async function interruptUp(quorate: LocalQuorate): Promise<string> {
   return told;
 }
 
-test(`quorate up: a cluster with ${KEYS} keys finishes starting even if the wait is interrupted or times out`, async (context) => {
+test(`quorate up: the nodes keep loading their ${KEYS} keys after the command is interrupted or times out`, async (context) => {
   const quorate = await largeCluster(context);
   assert.match(
     await interruptUp(quorate),

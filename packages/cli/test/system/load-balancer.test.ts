@@ -103,7 +103,7 @@ test("one reachable node is enough for writes, status and the dashboard", async 
   await Promise.all(daemons.slice(0, 2).map((daemon) => daemon.stop("SIGTERM")));
 });
 
-test("clients and commands work when a load balancer routes them to the wrong or an unhealthy node", async (t) => {
+test("clients and CLI commands work through a load balancer, whichever node the balancer picks", async (t) => {
   const { quorate, listening } = await startCluster(t);
   // Each step has a balancer of its own, so that a late connection cannot take the next one's turn.
   let port = quorate.basePort + 6;

@@ -42,7 +42,7 @@ test("with one of three nodes down, membership changes that would lose the quoru
     },
   );
 
-  await context.test("an error mentions a down node only if that node is the cause", async () => {
+  await context.test("a CLI error mentions that a node is down only if that is why the command failed", async () => {
     for (const [code, ...command] of [
       [1, "member", "promote", other],
       [1, "compact", "999"],

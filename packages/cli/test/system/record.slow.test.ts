@@ -69,7 +69,7 @@ test("quorate record captures a real failover for replays, reports and generated
   assert.deepEqual(await once(recorder, "exit"), [0, null]);
 
   await t.test(
-    "a recording contains no stored data, and 'quorate record' refuses to overwrite it",
+    "a recording contains no data from the key-value store, and 'quorate record' refuses to overwrite the recording",
     async () => {
       assert.ok(!recorded().includes("a-secret"));
       assert.equal(statSync(file).mode & 0o777, 0o600);

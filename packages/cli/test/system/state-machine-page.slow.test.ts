@@ -61,7 +61,7 @@ test(`${PAGE}: the example commands print the documented output`, async (t) => {
   assert.match(await quorate.succeed("query", "accounts", "-o", "json"), /"balance": 80/u);
 });
 
-test("up --secure --app: a user created with the suggested command can send commands and queries", async (t) => {
+test("up --secure --app: the 'user add' command that 'up' suggests creates a user who can run 'apply' and 'query'", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   await quorate.up("-n", "1", "--secure", "--app", LEDGER);
   const [hint = ""] = /user add .* --out/u.exec(await quorate.succeed("up")) ?? [];
@@ -232,7 +232,7 @@ test("member replace: when the application module fails to load for the new memb
   await transfer();
 });
 
-test("quorate restart: checks the application module first, using a dummy node name", async (t) => {
+test("quorate restart: test-loads the application module under an unused node name before restarting the node", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   await quorate.up("-n", "1", "--app", ledgerWith(quorate, "ledger", ""));
   await quorate.succeed("add-node", "n0");

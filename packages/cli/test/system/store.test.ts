@@ -96,7 +96,7 @@ test("the key-value commands accept etcdctl's arguments and match its output", a
   );
 
   await context.test(
-    "export and import: filter by prefix, and handle leased and existing keys",
+    "export and import: the --prefix, --leased and --if-absent options control which keys are copied",
     async () => {
       const { id } = (await json("lease grant 60")) as { id: string };
       await run(`put t/leased 1 --lease ${id}`);

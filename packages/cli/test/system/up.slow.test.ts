@@ -108,7 +108,7 @@ test("the 'up', 'kill' and 'start' commands handle conflicts and failures on a t
     },
   );
 
-  await context.test("kill: signals no node unless all the named nodes are running", async () => {
+  await context.test("kill: if one of the named nodes is not running, the command kills none of them", async () => {
     await quorate.succeed("kill", "n3");
     const { stderr } = await quorate.fail(1, "kill", "n1", "n3");
     assert.match(stderr, /n3 is not running: nothing was signalled/u);

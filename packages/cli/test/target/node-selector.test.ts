@@ -39,7 +39,7 @@ test("selectors: repeating 'follower' selects a different follower each time", (
   assert.throws(() => select(["follower", "follower", "follower"]), { code: "notFound" });
 });
 
-test("selectors: 'random' selects one eligible node that is not already selected", () => {
+test("selectors: 'random' picks one node, skipping the nodes that earlier selectors picked", () => {
   assert.deepEqual(select(["random"]), ["n3"]);
   assert.deepEqual(select(["n3", "random"]), ["n3", "n2"]);
   assert.deepEqual(select(["random"], ["paused"]), ["n4"]);

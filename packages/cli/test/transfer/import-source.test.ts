@@ -97,7 +97,7 @@ test("import: reads a Consul export with folders, flags, null values and session
   await assertRefused([[CONSUL.replace('"flags"', '"namespace":"a","flags"'), /namespaces/u]]);
 });
 
-test("import: JSON strings are stored as text, and other values as JSON with their numbers unchanged", async () => {
+test("import: stores JSON strings without their quotes, and JSON numbers exactly as written", async () => {
   const file = String.raw`{"s": "a\"}\n", "n": 12345678901234567890, "f": 1.10, "none": null,
     "db": {"ports": [1, {"x": " "}], "tls": {}, "a": {"on": true}}, "__proto__": ""}`;
   const plain = {

@@ -9,7 +9,7 @@ function found(text: string, modRevision: number): KeyValue {
   return { value: Buffer.from(text), createRevision: 1, modRevision, version: 1 };
 }
 
-test("lost-write check: expects the write with the highest revision, regardless of the order of replies", () => {
+test("lost-write check: a key must hold its highest-revision write, even if another write was acknowledged after it", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "b", 5);
   acknowledged.acknowledged("k", "a", 3);
@@ -19,13 +19,13 @@ test("lost-write check: expects the write with the highest revision, regardless 
   assert.match(acknowledged.lossAt("k", null)?.explanation ?? "", /the key is gone/u);
 });
 
-test("lost-write check: a different value at the acknowledged revision counts as a loss", () => {
+test("lost-write check: reports an acknowledged write as lost if the key has that write's revision but another value", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "a", 3);
   assert.notEqual(acknowledged.lossAt("k", found("z", 3)), null);
 });
 
-test("lost-write check: allows an unacknowledged value only if its write had an unknown outcome", () => {
+test("lost-write check: an unexpected value counts as a loss, unless a write with an unknown outcome explains it", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "a", 3);
   assert.notEqual(acknowledged.lossAt("k", found("b", 4)), null);

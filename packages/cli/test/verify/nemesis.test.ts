@@ -10,7 +10,7 @@ import { Dice } from "../../src/verify/dice.ts";
 import type { FaultKind } from "../../src/verify/faults/fault-kind.ts";
 import { Nemesis } from "../../src/verify/nemesis.ts";
 
-test("quorate verify: records the recovery time even if writes resume before inject() returns", async (context) => {
+test("quorate verify: records how long writes took to resume, even if they resume before the fault injection finishes", async (context) => {
   const availability = new Availability(realTimeMs());
   const controller = new AbortController();
   const monitor = new ClusterMonitor(

@@ -33,7 +33,7 @@ test("round-robin picker: an item that the caller puts back is returned again at
   assert.equal(round[2], first);
 });
 
-test("round-robin picker: putting one item back repeatedly does not starve the others", () => {
+test("round-robin picker: every item gets its turn, even if the caller always puts one item back unused", () => {
   const dice = new Dice("1");
   const rotation = new Rotation(["a", "b", "impossible"]);
   const used: string[] = [];

@@ -102,7 +102,7 @@ test("'quorate why slow': counts each recent election once, even if its winner h
   assert.match(whySlow(evidence, NOON).causes[0]?.text ?? "", /there were 3 elections/u);
 });
 
-test("'quorate why no-leader' suggests all the needed repair commands, and lists 'member replace' last", () => {
+test("'quorate why no-leader' suggests resuming a paused node before replacing a node that lost its data", () => {
   const gone = { answer: { kind: "refused" }, localState: "down", dataLost: true } as const;
   const changes = [{}, gone, { answer: { kind: "silent" }, localState: "paused" } as const];
   const { nodes } = evidenceOf().report;
@@ -163,7 +163,7 @@ test("'quorate doctor': gives advice for each failed timing check, such as slow 
   assert.match(advised({ status: { ...well.status, electionTimeoutMs: 600 } }), /^settings: .*$/u);
 });
 
-test("'quorate why slow': blames a disk's p99 sync latency only if commits are slow too", () => {
+test("'quorate why slow': reports high p99 disk sync latency as a cause only if commit latency is also high", () => {
   const disk = { persistP50Ms: 9.8, persistP99Ms: 70 };
   const causesWith = (leader: Partial<NodeStatus>): string[] =>
     whySlow(evidenceOf({ n1: disk, n2: { ...disk, ...leader }, n3: disk }), NOON).causes.map(

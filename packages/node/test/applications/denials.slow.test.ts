@@ -62,7 +62,7 @@ test("service discovery and registration report a 'permissionDenied' error while
   assert.deepEqual(causes, ["permissionDenied", undefined]);
 });
 
-test("revoked access: a watch, an election observer and a lease survive a short revocation", async (scene) => {
+test("revoked access: a watch, an election observer and a lease keep working after their user briefly loses permission", async (scene) => {
   const { admin, shop, revoke, restore } = await setUp(scene);
   const causes: unknown[] = [];
   const onDisconnect = (error: Error) => causes.push(codeOf(error));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "./scene.ts";
 
 for (const roundTripMs of [400, 900]) {
-  test(`a client reads, writes and locks over a round trip of ${roundTripMs} ms`, async (scene) => {
+  test(`a client can read, write and take a lock when the network's round-trip time is ${roundTripMs} ms`, async (scene) => {
     const cluster = await scene.cluster();
     const line = { bytesPerMs: 1000, delayUs: roundTripMs * 500 };
     scene.streams.links.limit("far", { up: line, down: line });

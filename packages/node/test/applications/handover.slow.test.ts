@@ -71,7 +71,7 @@ test("lock: after waiting for a lock, the new holder notices if its lock key is 
   assert.ok(await scene.runUntil(() => taken.signal.aborted, 100));
 });
 
-test("lock: waiters far back in the queue fail as soon as their keys are deleted", async (scene) => {
+test("lock: a lock() call far back in the queue fails immediately when another client deletes its lock key", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const [front, back] = [connect(scene, cluster, "front"), connect(scene, cluster, "back")];
   await scene.until(front.lock("m"));

@@ -122,7 +122,7 @@ test("hot key: an update callback that hangs or updates the same key does not bl
   await scene.until(Promise.all([hung, starved]), 30_000);
 });
 
-test("hot key: slow update callbacks are not starved by the same client's frequent updates", async (scene) => {
+test("hot key: update() calls with slow callbacks still finish while the same client keeps making fast updates to the key", async (scene) => {
   const { client, sleep } = await setUp(scene);
   let isBusy = true;
   const steady = async (): Promise<void> => {
@@ -217,7 +217,7 @@ for (const functionMs of [0, 50, 300, 2000]) {
   });
 }
 
-test("hot key: a client's successful updates do not stop its conflicting update from timing out", async (scene) => {
+test("hot key: an update that always conflicts eventually fails, even if the client's other updates keep succeeding", async (scene) => {
   const { client, other, sleep } = await setUp(scene);
   let isBusy = true;
   const steady = async (): Promise<void> => {

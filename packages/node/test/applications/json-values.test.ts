@@ -80,7 +80,7 @@ test("json: an invalid stored value causes an error that names the key, or is pa
   await scene.until(play());
 });
 
-test("json: a value that would fail validation when read back is not written", async (scene) => {
+test("json: the client refuses to write a value whose JSON form does not match the schema", async (scene) => {
   const space = await spaceOf(scene);
   const invalid = { code: "invalid", outcome: "notApplied" };
   const slow = z.number().refine((value) => Promise.resolve(value > 0));

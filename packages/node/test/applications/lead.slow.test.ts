@@ -118,7 +118,7 @@ test("client.lead: retries if the callback throws a RequestError, but rejects on
 });
 
 for (const [state, takeAway] of Object.entries(OUTAGES)) {
-  test(`client.lead: exactly one candidate leads again after the cluster was ${state}`, async (scene) => {
+  test(`client.lead: exactly one of two clients becomes leader after an outage in which the cluster was ${state}`, async (scene) => {
     const { cluster, a, b } = await setUp(scene);
     const both = [candidate(a.client), candidate(b.client)];
     const leaders = (): number => both.filter(({ isRunning }) => isRunning).length;
@@ -162,7 +162,7 @@ test("client.lead: a paused process sees its lost leadership as soon as it resum
   assert.deepEqual([only.runs.length, only.isRunning], [2, true]);
 });
 
-test("client.lead: a permission error is fatal on the first campaign, but is retried if access is revoked later", async (scene) => {
+test("client.lead: rejects if its first campaign is denied permission, but keeps retrying if it loses permission after that", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const connect = (kind: "admin" | "user", name: string) => {
     scene.streams.setCertificate(

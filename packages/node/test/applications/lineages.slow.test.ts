@@ -24,7 +24,7 @@ for (const clusterId of ["other", "main"]) {
   });
 }
 
-test("a client of a partly started cluster does not fail over to another cluster with the same name", async (scene) => {
+test("a client does not fail over to another cluster with the same name, even before its own cluster has a unique id", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -57,7 +57,7 @@ test("cluster identity: a client refuses a new cluster's node that reuses a memb
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  test(`client: detects a re-created cluster when it contacts the former ${first}`, async (scene) => {
+  test(`client: detects that the cluster was re-created when it contacts the node that used to be the ${first}`, async (scene) => {
     const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
     const startTwo = async (): Promise<string> => {
       for (const server of cluster.servers.slice(1)) server.start();
@@ -113,7 +113,7 @@ test("client: when another cluster's node takes over a member's address, writes 
   assert.equal(stranger.lineage.revision, 0);
 });
 
-test("after the cluster is re-created, a client's next call fails and later calls succeed", async (scene) => {
+test("after the cluster is re-created, an existing client gets one 'historyChanged' error and then works normally", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("k", "first"));
@@ -129,7 +129,7 @@ test("after the cluster is re-created, a client's next call fails and later call
 });
 
 for (const restarts of [0, 3]) {
-  test(`cluster identity: a restore ends watches and locks, even after ${restarts} further restarts`, async (scene) => {
+  test(`cluster identity: a restore ends a client's watches and locks, even if the cluster restarts ${restarts} times before the client reconnects`, async (scene) => {
     const cluster = await scene.cluster();
     const app = scene.program("app", { endpoints: cluster.endpoints });
     const lock = await scene.until(app.client.lock("m", { ttlMs: 600_000 }));

@@ -43,7 +43,7 @@ test("lock: calling release again on an old lock handle does not release a newer
   assert.notEqual(await holderLease(), undefined);
 });
 
-test("lock: the client does not reuse a lock key that the application has seen", async (scene) => {
+test("lock: once the application has read a lock's 'key' property, the next acquisition uses a new key", async (scene) => {
   const { client, other } = await setUpLoop(scene);
   const keys = new Set();
   for (let turn = 0; turn < 2; turn += 1) {

@@ -33,7 +33,7 @@ for (const isSuspended of [false, true]) {
   });
 }
 
-test("client-side cache: reports 'tooStale' while a slow value validator lags, and 'current' once the validator catches up", async (scene) => {
+test("client-side cache: reports 'tooStale' for as long as slow JSON validation holds up its updates", async (scene) => {
   const { cluster, app, writer, states, onStateChange } = await setUp(scene);
   const json = (value: unknown) => app.sleep(1000).then(() => value);
   const mirror = await scene.until(app.client.mirror("k", { json, onStateChange }));

@@ -262,7 +262,7 @@ test("client-side cache: opening fails on invalid options, an aborted signal or 
   await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "unreachable" });
 });
 
-test("client-side cache: opening fails once with 'historyChanged' after the cluster is re-created", async (scene) => {
+test("client-side cache: after the cluster is re-created, the first attempt to open a cache fails with 'historyChanged'", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.get("c/a"));
   cluster.rebuild();
@@ -356,7 +356,7 @@ test("client-side cache: does not freeze the original objects that a validator r
   assert.equal(value.registry.set("a", 1), registry);
 });
 
-test("client-side cache: modifying a returned record's bytes affects only that record, not later reads", async (scene) => {
+test("client-side cache: modifying the bytes of a returned record does not change the cached value", async (scene) => {
   const { client } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const read = () => [mirror.get("c/a"), mirror.entries()[0]?.value, mirror.entries()[0]?.record];

@@ -25,7 +25,7 @@ async function setUp(scene: Scene) {
 
 for (const hasOrigin of [false, true]) {
   const rebuilt = hasOrigin ? "all members now start" : "a different member is now missing";
-  test(`client: detects a re-created cluster even if an initial member never started (${rebuilt})`, async (scene) => {
+  test(`client: detects that the cluster was re-created, even if one of the old cluster's initial members never started (${rebuilt})`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.partition("app", [met]);
     const joinFirst = scene.partition("app", ["n1"]);
@@ -40,7 +40,7 @@ for (const hasOrigin of [false, true]) {
   });
 }
 
-test("client: can fail over to a node that it has never contacted, even if an initial member never started", async (scene) => {
+test("client: when one initial member never started, the client can still fail over to a node that it has not yet contacted", async (scene) => {
   const { client, start, unmet, join } = await setUp(scene);
   await start(["n1", unmet]);
   join();

@@ -11,7 +11,7 @@ async function twoClusters(scene: Scene, clusterId = "main") {
 }
 
 for (const clusterId of ["main", "other"]) {
-  test(`endpoints: calls fail while one endpoint belongs to another cluster named ${clusterId}`, async (scene) => {
+  test(`endpoints: a client's calls fail while its endpoints span two clusters (second cluster's name: ${clusterId})`, async (scene) => {
     const { main, other, endpoints } = await twoClusters(scene, clusterId);
     const { client } = scene.program("app", { endpoints });
     // The wrong cluster replies first.
@@ -33,7 +33,7 @@ for (const clusterId of ["main", "other"]) {
   });
 }
 
-test("a client tells two clusters with the same name apart, even before all their members have started", async (scene) => {
+test("a client detects that its endpoints reach two clusters with the same name, even if one member has never started", async (scene) => {
   const main = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of main.servers.slice(1)) server.start();
   await scene.cluster({ name: "other", hosts: ["other"], clusterId: "main" });
@@ -50,7 +50,7 @@ test("client: when the endpoints span two clusters, uses the cluster given by th
   assert.match(warnings.join(), /other at other:7001/u);
 });
 
-test("endpoints: a working client only warns if it later finds another cluster at one of its endpoints", async (scene) => {
+test("endpoints: a connected client warns but keeps working when it discovers that one endpoint belongs to another cluster", async (scene) => {
   const { main, other, endpoints } = await twoClusters(scene);
   const { client, name, warnings } = scene.program("app", { endpoints });
   const join = scene.partition(name, other.hosts);
@@ -104,7 +104,7 @@ for (const clusterId of ["main", "other"]) {
 }
 
 for (const at of [0, 1, 2]) {
-  test(`endpoints: a new client can write even if n${at + 1} was started with an earlier cluster's data`, async (scene) => {
+  test(`endpoints: a new client writes to the current cluster although n${at + 1} runs with a previous cluster's data`, async (scene) => {
     const earlier = await scene.cluster({ name: "earlier", clusterId: "main" });
     earlier.stop();
     const main = await scene.cluster();

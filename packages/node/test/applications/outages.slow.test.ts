@@ -16,7 +16,7 @@ async function abandonKey(scene: Scene, cluster: Deployment, ttlMs: number) {
 
 for (const kind of OUTAGE_KINDS) {
   for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-    test(`outage (${kind}): renewed leases survive two outages of a ${hosts.length}-node cluster`, async (scene) => {
+    test(`outage (${kind}): leases that clients keep renewing stay alive through two outages of a ${hosts.length}-node cluster`, async (scene) => {
       const cluster = await scene.cluster({ hosts });
       const outage = { kind, durationMs: 8000 };
       const start = (name: string) => scene.program(name, { endpoints: cluster.endpoints });
@@ -53,7 +53,7 @@ test("even a brief quorum loss does not count against a lease's TTL", async (sce
 
 for (const hasPower of [true, false]) {
   const how = hasPower ? "is killed" : "loses power";
-  test(`an abandoned lease expires on time even if one leader after another ${how}`, async (scene) => {
+  test(`a lease that nobody renews expires on time, even if each new leader ${how} soon after its election`, async (scene) => {
     const cluster = await scene.cluster();
     const key = await abandonKey(scene, cluster, 5000);
     const startMs = scene.nowMs;
@@ -78,7 +78,7 @@ test("an abandoned lease still expires when the disk stalls repeatedly", async (
   }
 });
 
-test("a cluster restart with no active leases does not extend a lease granted afterwards", async (scene) => {
+test("a lease granted just after a cluster restart expires on time if no leases existed during the restart", async (scene) => {
   const cluster = await scene.cluster();
   await abandonKey(scene, cluster, 2000);
   await scene.runFor(3000);
@@ -104,7 +104,7 @@ test("a write succeeds exactly once through an outage longer than its session's 
   assert.equal((await scene.until(put)).revision, 2);
 });
 
-test("if a lock expires during an outage, the next waiter gets it as soon as the cluster is back", async (scene) => {
+test("a waiting client gets a lock as soon as the cluster restarts, if the holder lost the lock during the outage", async (scene) => {
   const cluster = await scene.cluster();
   const client = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
   const lock = await scene.until(client("holder").lock("m", { ttlMs: 3000 }));

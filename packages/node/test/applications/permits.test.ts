@@ -91,7 +91,7 @@ test("semaphore: grants at most `limit` permits at a time, in order of arrival",
   assert.equal(await countKeys(scene, clients[0]), 0);
 });
 
-test("semaphore: acquiring with a different limit is refused while permits are held", async (scene) => {
+test("semaphore: a client cannot acquire a permit if it specifies a different permit limit than the current holders did", async (scene) => {
   const [a, b] = await twoClients(scene);
   const permit = await scene.until(a.semaphore("m", 2).acquire());
   const other = b.semaphore("m", 5);
@@ -149,7 +149,7 @@ test("semaphore, withLock: wrong arguments are refused before any request", asyn
   await assert.rejects(client.tryLock("m", { timeoutMs: 0 }), invalid);
 });
 
-test("semaphore: each namespace has its own queue for a name", async (scene) => {
+test("semaphore: two semaphores with the same name in different namespaces are independent", async (scene) => {
   const [a, b] = await twoClients(scene);
   const acquire = (client: QuorateClient, prefix: string): Promise<Permit> =>
     client.namespace(prefix).semaphore("m", 1).acquire();

@@ -45,7 +45,7 @@ test("json: a value that JSON cannot represent is rejected with the path of the 
   assert.throws(() => json({ a: [promise] }), invalid(/^value\.a\[0\]: /u));
 });
 
-test("recipes: an option that would have no effect is rejected, and the error says what to use instead", async (scene) => {
+test("recipes: client methods such as semaphore() and mirror() reject unsupported options and suggest an alternative", async (scene) => {
   const client = await clientOf(scene);
   const ttl = { ttlMs: 60_000 };
   for (const [method, given, message] of [
@@ -67,7 +67,7 @@ test("recipes: an option that would have no effect is rejected, and the error sa
   }
 });
 
-test("a ttlMs below 2000 is rejected as a likely unit mistake, except by lock(), campaign() and grantLease()", async (scene) => {
+test("withLock(), tryLock(), register() and semaphores reject a ttlMs below 2000, which was probably meant as seconds", async (scene) => {
   const client = await clientOf(scene);
   const options = { ttlMs: 30 };
   const permits = client.semaphore("s", 2);

@@ -220,7 +220,7 @@ revertTest(
 const SMALL = { ...ONE_NODE, storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: 1_000_000 } };
 
 revertTest(
-  "reverting keys finishes even if its own writes cause the target revision to be compacted",
+  "a revert of keys finishes even if the revision that it restores is compacted midway",
   SMALL,
   async ({ client }, scene) => {
     const toRevision = await fill(client, "app/", 1500, "x".repeat(400));

@@ -32,7 +32,7 @@ async function setUp(scene: Scene) {
 }
 
 for (const order of ["before", "after"]) {
-  test(`a client-side cache discards a rolled-back write that arrives ${order} the client notices the rollback`, async (scene) => {
+  test(`a client-side cache discards a rolled-back write if the write reaches the cache ${order} the client detects the rollback`, async (scene) => {
     const { writer, client, rollBack, meetOther, fresh } = await setUp(scene);
     const mirror = await scene.until(client.mirror({ prefix: "flags/" }));
     const release = await rollBack(() => writer.put("flags/a", "undone"));
@@ -49,7 +49,7 @@ for (const order of ["before", "after"]) {
   });
 }
 
-test("a waiting client does not get a lock whose release was rolled back", async (scene) => {
+test("a waiting client does not acquire a lock if the cluster is rolled back to before the holder released it", async (scene) => {
   const { writer, client, rollBack, meetOther } = await setUp(scene);
   const held = await scene.until(writer.lock("m", { ttlMs: 600_000 }));
   const waited = assert.rejects(client.lock("m", { ttlMs: 600_000, timeoutMs: 20_000 }), {
@@ -83,7 +83,7 @@ test("the client resends a write if the cluster is rolled back before the acknow
 });
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  test(`a client detects the rollback of a ${hosts.length}-node cluster, even if the lost revision is reused`, async (scene) => {
+  test(`a client detects that a ${hosts.length}-node cluster was rolled back, even if a new write reuses the lost write's revision number`, async (scene) => {
     const cluster = await scene.cluster({ hosts });
     const { endpoints } = cluster;
     const { client } = scene.program("app", { endpoints });

@@ -46,7 +46,7 @@ test("service registry: discovery follows instances that join, change and leave"
   await assert.rejects(registration.update("c"), { code: "closed", outcome: "notApplied" });
 });
 
-test("service registry: a registration restores its key after a delete, an overwrite or a lease revocation", async (scene) => {
+test("service registry: a registered instance rewrites its key if the key is deleted, is overwritten or loses its lease", async (scene) => {
   const { program, admin, untilState } = await setUp(scene);
   const states: string[] = [];
   const options = { ...WEB_1, onStateChange: (state: string) => states.push(state) };
@@ -136,7 +136,7 @@ test("service registry: a replaced instance never removes its successor's key", 
   assert.equal(web.instances, instances);
 });
 
-test("service registry: a superseded instance registers again when its successor deregisters", async (scene) => {
+test("service registry: an instance whose id was taken over registers again when the new owner of the id deregisters", async (scene) => {
   const { program, untilListed, untilState } = await setUp(scene);
   const old = await scene.until(program("old").client.register("web", "old", WEB_1));
   const successor = await scene.until(program("new").client.register("web", "new", WEB_1));

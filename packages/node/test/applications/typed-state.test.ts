@@ -207,7 +207,7 @@ test("typed state machine: an unknown command, invalid input or an async handler
   assert.throws(() => definition.query("a", async () => await Promise.resolve(1)), /synchronous/u);
 });
 
-test("typed state machine: a call that the leader rejected stays rejected when a later version replays the log", () => {
+test("typed state machine: a command that the leader marked invalid stays invalid in a newer application version that would accept it", () => {
   const base = defineApplication({ n: 0 });
   const old = base.command("add", z.number().max(5), (state, n) => (state.n += n))();
   const next = base
@@ -289,7 +289,7 @@ test("typed state machine: unexpected handler exceptions are logged with the ent
   assert.match(lines.join(), /^application: log index 1: .*bug.*no more.*index 60/u);
 });
 
-test("typed state machine: deleting a property of a frozen constant fails the command", () => {
+test("typed state machine: a command fails if it deletes a property of a frozen object", () => {
   const { run } = createMember({ stored: {} as { n?: number } });
   const [, reason] = run((state) => {
     state.stored = Object.freeze({ n: 1 });

@@ -99,7 +99,7 @@ test("when client memory is exhausted, the heaviest user loses a connection so t
   assert.deepEqual([small.outcome, evicted], [null, ["a"]]);
 });
 
-test("memory budget: evicts a heavy user to make room for a light user once the reserve is used up", () => {
+test("memory budget: when even a small request from a light user no longer fits, a heavy user is evicted", () => {
   const { clock, open, fill, evicted } = setUp();
   const app = open("app");
   app.charge("replies", 500 * KIB);

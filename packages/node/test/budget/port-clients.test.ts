@@ -19,13 +19,13 @@ function setUp() {
   return { connect, closed };
 }
 
-test("at the connection limit, a node closes one user's connections to give another an equal share", () => {
+test("when one user holds every connection slot, the node frees up to half of the slots for a second user", () => {
   const { connect, closed } = setUp();
   assert.deepEqual([connect("hog", 20), connect("other", 20), connect("hog", 20)], [10, 5, 0]);
   assert.deepEqual(closed, ["hog 10", "hog 9", "hog 8", "hog 7", "hog 6"]);
 });
 
-test("PortClients: at the connection limit, an administrator can displace a user's only connection", () => {
+test("PortClients: at the connection limit, a node closes a user's only connection to admit an administrator", () => {
   const { connect, closed } = setUp();
   for (let at = 0; at < 10; at++) connect(`u${at}`, 1);
   assert.deepEqual([connect("late", 1), connect("root", 1, "privileged")], [0, 1]);

@@ -23,7 +23,7 @@ test("TLS settings: config file paths are relative to the file, and flag paths t
   checkNodeConfig(config);
 });
 
-test("TLS settings: a combination that would be ignored, or fall back to plaintext, is refused", () => {
+test("TLS settings: a node refuses settings that are incomplete, contradictory or have no effect", () => {
   const cases = [
     [{ secure: true }, /^secure: needs cluster-key/u],
     [{ "tls-ca": "ca" }, /^tls-cert: is required with tls-ca; tls-key: is required/u],

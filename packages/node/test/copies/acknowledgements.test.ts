@@ -43,7 +43,7 @@ test("disk rollback detection: catches a peer that has forgotten its vote in the
   assert.match(lossAfter([requestVote("n2", 3)], {}), /its vote for n2/u);
 });
 
-test("a node reports a disk rollback when a peer has lost entries that the peer had acknowledged", () => {
+test("a node detects that a peer's disk was rolled back when the peer's log lacks entries that it once acknowledged", () => {
   const replies = [10, 9].map((matchIndex) => appendReply({ term: 3, matchIndex }));
   assert.match(lossAfter(replies, { lastIndex: 9 }), /entry 10, and its log ends at 9/u);
   assert.equal(lossAfter(replies, { lastIndex: 10 }), "nothing");
@@ -55,7 +55,7 @@ test("a node reports a disk rollback when a peer has lost entries that the peer 
   assert.match(lossAfter([installed], { term: 4, lastIndex: 19 }), /entry 20/u);
 });
 
-test("rollback detection: losing state that was never durable does not count as a rollback", () => {
+test("rollback detection: a peer is not reported as rolled back for losing state that it never claimed was on disk", () => {
   const preVote = { type: "PreVoteReply", term: 9, preVoteTerm: 10, voteGranted: true } as const;
   const chunk = installReply({ term: 9, lastIncludedIndex: 20, installed: false });
   assert.equal(lossAfter([preVote, chunk], {}), "nothing");
@@ -78,7 +78,7 @@ test("a running node leaves Raft for good once it learns that it has lost acknow
   assert.match(restarted(view, rows).exclusion?.message ?? "", /acknowledged entry 6/u);
 });
 
-test("a node does not mistake known log damage for a disk rollback", () => {
+test("a node that knows it lost entries to log corruption does not conclude that its disk was rolled back", () => {
   const node = restarted({ currentTerm: 3, lastLogIndex: 2, voteFloor: { index: 5, term: 3 } });
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
   node.excludeSelfIfDataLost(clientHello({ acknowledged }));

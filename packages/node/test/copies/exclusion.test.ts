@@ -17,7 +17,7 @@ async function startSite(t: TestContext, size: number): Promise<CopiedDiskSite> 
 }
 
 // Rules: 36
-test("a node steps down permanently if its disk is rolled back to when it was the only voter", async (t) => {
+test("a node whose disk is rolled back to a one-node configuration stops leading for good once it meets the other members", async (t) => {
   const site = await startSite(t, 1);
   const { leadingHost: first } = site;
   const image = first.data.copy();
@@ -50,7 +50,7 @@ test("a node steps down permanently if its disk is rolled back to when it was th
   await site.untilHealthy(others);
 });
 
-test("when both followers' disks are rolled back, the followers are banned from the cluster, but the leader is not", async (t) => {
+test("when both followers' disks are rolled back to old copies, the cluster bans the followers and keeps the leader", async (t) => {
   const site = await startSite(t, 3);
   const { leadingHost: leader } = site;
   const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));

@@ -189,7 +189,7 @@ test("EntryApplier: expiring many leases in steps gives the same state as expiri
   );
 });
 
-test("EntryApplier: after a large entry, old key versions are cleaned up incrementally before the next entry is applied", () => {
+test("EntryApplier: when cleanup of old key versions falls behind, it catches up in small steps before the next entry is applied", () => {
   const machine = new KvStateMachine();
   const applier = createApplier(machine);
   const before = entriesOf([

@@ -216,7 +216,7 @@ test("snapshots: the leader keeps its log while a follower verifies a received s
   assert.equal(eventsWith(cluster, "sending").length, 1, cluster.told.join());
 });
 
-test("snapshots: a follower installs the snapshot it is verifying, even if the leader has since compacted further", () => {
+test("snapshots: a follower still installs a received snapshot if the leader takes a newer one during verification", () => {
   const { cluster, leader, straggler } = withStraggler(BUSY);
   const { driver } = cluster.start(straggler);
   const { snapshotIndex } = cluster.life(leader).driver.view();
@@ -248,7 +248,7 @@ test("snapshots: repeated corrupt transfers to one follower do not starve anothe
   writeUntilCaughtUp(cluster, [second]);
 });
 
-test("snapshots: slow disk reads do not lower the send rate below the configured limit", () => {
+test("snapshots: a leader sends a snapshot at the full configured rate even when its disk reads are slow", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 1024 * KIB });
   cluster.fileDelayUs = (id) => (id === leader ? 100_000 : 200);
   cluster.start(straggler);

@@ -114,7 +114,7 @@ test("in an idle cluster, the leader wakes once per heartbeat, and the followers
   );
 });
 
-test("an idle node's trace records postponed timer ticks without distorting their times", () => {
+test("when an idle node runs timer ticks late, its trace records the time at which each tick was due", () => {
   const traces: NodeTrace[] = [];
   let nodes: Trio["nodes"] | undefined = undefined;
   const trio = new Trio((...given) => {

@@ -109,7 +109,7 @@ for (const [heartbeatTicks, electionTicks] of [
 ] as const) {
   const title = `heartbeat ${heartbeatTicks} ticks, election ${electionTicks}`;
   // Rules: 48
-  test(`a leader lease expires before a stalled follower can vote again: ${title} (Diss. §6.4.1)`, () => {
+  test(`a leader's lease expires before a follower may vote, even if the follower's process stalls: ${title} (Diss. §6.4.1)`, () => {
     const timing = { heartbeatTicks, electionTicks };
     const lastsMs = leaseMs(timing);
     for (let stallMs = 0; stallMs <= (heartbeatTicks + 2) * TICK_MS; stallMs++) {

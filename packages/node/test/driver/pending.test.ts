@@ -89,7 +89,7 @@ test("PendingProposals: a proposal never times out as long as the node remains l
   assert.equal(outcomes.size, 0);
 });
 
-test("PendingProposals: a proposal from an earlier term times out even if the node is re-elected", () => {
+test("PendingProposals: re-electing the leader does not cancel the timeout of a proposal from its earlier term", () => {
   const { pending, outcomes, propose } = proposals();
   propose("old", 4, 2);
   pending.noteLeadership(5, 100);

@@ -48,7 +48,7 @@ for (const slowCount of [1, 2, 3]) {
   });
 }
 
-test("RaftDriver: a new leader applies its entries even if its log is at the size limit", () => {
+test("RaftDriver: a full log does not stop a new leader from applying entries", () => {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"], { snapshotLogBytes: MIB });
   for (const id of cluster.ids) cluster.start(id);
   const first = cluster.leader();
@@ -95,7 +95,7 @@ for (const [title, writes, hasExited, isKept] of [
   });
 }
 
-test("RaftDriver: a leader keeps its log until a slow follower has worked off its backlog", () => {
+test("RaftDriver: a leader delays log compaction so that a slow follower can catch up without a snapshot", () => {
   const { cluster, leader, busy } = withSilentFollower();
   for (let left = 35; left > 0; left--) cluster.write(1, 10_000);
   cluster.turnUs = (id) => (id === busy ? 10_000 : 0);

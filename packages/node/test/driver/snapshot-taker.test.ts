@@ -93,7 +93,7 @@ test("SnapshotTaker: writes one chunk at a time, and reports the snapshot only o
   assert.equal(scene.files.count, 1);
 });
 
-test("SnapshotTaker: entries applied during a snapshot count toward the next snapshot", () => {
+test("SnapshotTaker: entries applied while one snapshot is being written can trigger the next snapshot", () => {
   const scene = new TakerFixture();
   scene.apply(7, 1000);
   scene.clock.pass(1);
@@ -139,7 +139,7 @@ test("SnapshotTaker: a snapshot that is obsolete when it completes is deleted", 
   assert.equal(scene.files.count, 0);
 });
 
-test("SnapshotTaker: a transfer to a follower delays the next snapshot, up to a log size limit", () => {
+test("SnapshotTaker: while a follower is receiving a snapshot, the next snapshot waits until the log reaches a size limit", () => {
   const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   assert.equal(scene.takingAfter(7, 3000), null);
@@ -169,7 +169,7 @@ test("SnapshotTaker: a small state is snapshotted only when the log reaches the 
   assert.equal(scene.takingAfter(8, 100), 8);
 });
 
-test("log entries do not trigger a snapshot while they share memory with the state machine", () => {
+test("log bytes that the state machine still references do not count towards the snapshot threshold", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 5000;
   assert.equal(scene.takingAfter(1, 5000), null);
@@ -185,7 +185,7 @@ test("a log at 16 times its size limit triggers a snapshot, even if that would f
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("a leader keeps more log entries for a lagging follower if they take no extra memory", () => {
+test("a leader postpones its snapshot for a lagging follower while the log entries share memory with the store", () => {
   const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
@@ -209,7 +209,7 @@ test("SnapshotTaker: a log at 4 times its limit is compacted, even while the sta
   assert.equal(scene.takingAfter(2, 100), 2);
 });
 
-test("SnapshotTaker: takes a snapshot at the user's configured log limit, even while the state is growing", () => {
+test("SnapshotTaker: a growing state machine does not postpone the snapshot when the user has set the log size limit", () => {
   for (const limit of [LIMIT / 2, 2 * LIMIT]) {
     const scene = new TakerFixture(limit);
     scene.machine.grownBytes = limit;
@@ -218,7 +218,7 @@ test("SnapshotTaker: takes a snapshot at the user's configured log limit, even w
   }
 });
 
-test("snapshot threshold: bytes that a log entry shares with the store are not counted twice", () => {
+test("snapshot threshold: a value that is both newly added and shared with the log is deducted from the log size only once", () => {
   const scene = new TakerFixture(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);
@@ -233,7 +233,7 @@ test("SnapshotTaker: delays a snapshot while the state machine is freeing memory
   assert.equal(scene.taker.takingIndex, 1);
 });
 
-test("a snapshot waits while the state machine frees memory, unless the log doubles in size", () => {
+test("a node postpones a snapshot while the state machine frees memory, until the log reaches twice the snapshot threshold", () => {
   const scene = new TakerFixture();
   scene.machine.isFreeing = true;
   for (const [first, bytes] of [
@@ -264,7 +264,7 @@ test("SnapshotTaker: the chunk size increases, up to a limit, when the log grows
   assert.deepEqual([callsWith(0), callsWith(1_000_000)], [16 + 1, 4 + 1]);
 });
 
-test("SnapshotTaker: after a large snapshot, random jitter lowers the next threshold by up to 20%", () => {
+test("SnapshotTaker: after a large snapshot, the log size that triggers the next snapshot is randomly lowered by up to 20%", () => {
   const scene = new TakerFixture();
   scene.machine.tape = Buffer.alloc(64 * 1024 * 1024);
   scene.apply(7, 1000);
@@ -306,7 +306,7 @@ test("when a commit takes more than twice as long as usual, the node pauses the 
   assert.equal(continuesAfter(underLoad(50, 5), 11), true, "a small one is soon over");
 });
 
-test("a node continues writing a paused snapshot as soon as commits resume", () => {
+test("a node that paused writing a snapshot because commits stalled continues as soon as entries commit again", () => {
   const scene = underLoad(70, 5);
   assert.equal(continuesAfter(scene, 20), false);
   scene.apply(100, 0);
@@ -335,7 +335,7 @@ test("SnapshotTaker: stopping a paused snapshot leaves no file", () => {
   assert.deepEqual([scene.calls.length, scene.files.count], [0, 0]);
 });
 
-test("a snapshot requested ahead of schedule starts only if there are new entries, enough disk space and no snapshot in progress", () => {
+test("startEarly() starts a snapshot only if there are new entries, the disk has room and no snapshot is running", () => {
   const scene = new TakerFixture();
   const startEarly = (): unknown => [scene.taker.startEarly(), scene.taker.takingIndex];
   assert.deepEqual(startEarly(), [false, null]);

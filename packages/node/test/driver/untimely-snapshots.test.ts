@@ -35,7 +35,7 @@ test("snapshots: no snapshot starts while an entry is partly applied", () => {
   assert.deepEqual(cluster.told, ["n1: taken 2"]);
 });
 
-test("snapshots: if a snapshot is replaced just before a transfer, the leader sends the new snapshot's index", () => {
+test("snapshots: if the leader takes a new snapshot just as a transfer starts, InstallSnapshot carries the new snapshot's index", () => {
   const cluster = twoNodes();
   cluster.write(1, 1000);
   cluster.runFor(100);

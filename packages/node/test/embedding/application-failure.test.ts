@@ -153,7 +153,7 @@ test("when a member's application state differs from the leader's, the mismatch 
   assert.equal(right.status().differsFrom, null);
 });
 
-test("a node warns at startup if it cannot pass the context argument to the application's apply()", async (t) => {
+test("a node warns at startup if the application's apply() is declared in a way that cannot receive the context argument", async (t) => {
   class DryRunCounter extends Counter {
     override apply(command: Uint8Array, isDryRun: unknown = false): Uint8Array {
       return isDryRun === true ? command : super.apply(command);

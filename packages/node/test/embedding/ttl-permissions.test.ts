@@ -13,7 +13,7 @@ import { startCluster } from "../../src/embedding/index.ts";
 /** Its window lasts for months, so the puts of a test share a lease. */
 const TTL = { ttlMs: 1e12 };
 
-test("a user can still put keys with a TTL after losing access to a shared lease", async (t) => {
+test("a user can still put keys with a TTL after losing access to the lease that their earlier TTL keys share", async (t) => {
   await using cluster = await startCluster({ size: 1, secure: true });
   const { endpoints } = cluster;
   const platform = steppedPlatform();

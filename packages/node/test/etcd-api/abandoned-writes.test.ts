@@ -63,7 +63,7 @@ test("a partitioned member does not forward a write whose client disconnected du
   assert.equal(await count(), 1);
 });
 
-test("etcd Election: a cancelled Campaign call does not overwrite the value of a later call", async (scene) => {
+test("etcd Election: when a client cancels a Campaign call and campaigns with a new value, the old value does not come back", async (scene) => {
   const frontEnds: FrontEnd[] = [];
   const cluster = await scene.cluster({
     etcd: {

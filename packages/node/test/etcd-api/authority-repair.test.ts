@@ -107,7 +107,7 @@ test("the server accepts etcd client 3.5.0's malformed :authority header on ever
   }
 });
 
-test("the server repairs an invalid :authority header even if the client's first request comes late", async (t) => {
+test("the server repairs an invalid :authority header even if the client idles or pings before its first request", async (t) => {
   const pinging = await connectHttp2(t);
   pinging.client.write(frame(6, 0, 0, Buffer.alloc(8)));
   const idle = await connectHttp2(t);

@@ -131,7 +131,7 @@ budgetTest(
   },
 );
 
-budgetTest("the methods that need no login take only small requests", async (t) => {
+budgetTest("etcd API methods that can be called without logging in reject large requests", async (t) => {
   const stranger = await openSession(t, ANONYMOUS);
   const large = Watch.request.frame({ createRequest: { key: Buffer.alloc(20_000) } });
   for (const name of ["Authenticate", "AuthStatus", "Watch", "LeaseKeepAlive"] as const) {
@@ -158,7 +158,7 @@ budgetTest("a user's request with too many elements is refused before it is deco
   assert.equal(await callStatus(session, "Txn", nested), "0");
 });
 
-budgetTest("etcd API: a cancelled call returns its memory to the user's budget", async (t) => {
+budgetTest("etcd API: once a call is cancelled, its memory no longer counts against the user's memory budget", async (t) => {
   const session = await openSession(t, ANONYMOUS);
   const holder = createClient(t);
   await holder.call("Lock", { name: key });
@@ -271,7 +271,7 @@ budgetTest(
 );
 
 budgetTest(
-  "an anonymous client's unread replies take no memory from logged-in users",
+  "replies queued for an anonymous client do not count against the memory budget for logged-in users",
   async (t) => {
     const session = await openSession(t, ANONYMOUS, { initialWindowSize: 0 });
     const requests = Buffer.concat(
@@ -361,7 +361,7 @@ budgetTest(
 );
 
 budgetTest(
-  "under memory pressure, an idle unauthenticated connection gets GOAWAY, but a login in progress is kept",
+  "a node that is low on memory sends GOAWAY to an idle unauthenticated connection, but not to one that is logging in",
   async (t) => {
     const hashes = t.mock.method(HashQueue.prototype, "add", () => undefined);
     const credentials = METHODS.Authenticate.request.frame({ name: "alice", password: "secret" });
@@ -419,7 +419,7 @@ budgetTest(
 );
 
 budgetTest(
-  "after the login deadline, a health probe gets one more reply before its connection closes",
+  "when a health probe's connection passes the login deadline, the node answers the next request and then closes the connection",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const agent = new Agent({ ...ANONYMOUS, keepAlive: true });

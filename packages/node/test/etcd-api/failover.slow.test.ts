@@ -92,7 +92,7 @@ test("etcd writes: a write whose reply was lost in a leader crash is answered wi
   await cluster.restart(leader);
 });
 
-test("etcd writes: an unanswered write times out if its session is evicted before the retry", async () => {
+test("etcd writes: a write fails with 'request timed out' if its reply is lost and the cluster then evicts its session", async () => {
   const leader = await cluster.leader();
   await clientAt(leader, 2).call("Put", pair("before"));
   const { put } = await putWithoutReply(leader, "doubt");
@@ -130,7 +130,7 @@ test("etcd reads: after a write through a lagging follower, a serializable read 
   assert.deepEqual([text(reply.kvs[0]?.value), revisionOf(reply)], ["new", revision]);
 });
 
-test("etcd Lock: a cancelled call does not delete the lock key that its retry is using", async () => {
+test("etcd Lock: when two Lock calls share a lease, cancelling one does not delete the lock key that the other needs", async () => {
   const leader = await cluster.leader();
   const [slow, quick, name] = [clientAt(leader, 1), clientAt(leader, 2), bytes("late")];
   const [held, lease, other] = [await grant(slow), await grant(slow), await grant(slow)];

@@ -111,7 +111,7 @@ test("automatic compaction does not prevent a watch on unchanged keys from resum
   assert.deepEqual(store.resume("config", 4), ["6 put config"]);
 });
 
-test("Watch: in store format version 6, a watch cannot resume from a compacted revision after a restart", () => {
+test("Watch: restarting a store of format version 6 stops idle watches from resuming at a compacted revision", () => {
   const store = new CompactedStore(6);
   store.age();
   assert.deepEqual(store.resume("a", 2), []);
@@ -119,7 +119,7 @@ test("Watch: in store format version 6, a watch cannot resume from a compacted r
   assert.deepEqual(store.resume("a", 2), ["compacted"]);
 });
 
-test("an idle watch can resume after many unrelated keys are deleted and compacted", () => {
+test("a watch on an unchanged key can resume from a compacted revision, even after many other keys were deleted", () => {
   const store = new CompactedStore();
   const locks = times(3 * SPANS_MAX, (at) => `l/${(at * 7919) % 100_003}`);
   const services = ["services/eu/a/1", "services/eu/c/1"];
@@ -144,7 +144,7 @@ test("an idle watch can resume after many unrelated keys are deleted and compact
   }
 });
 
-test("Watch: a watch on a large range misses no change while it resumes after a compaction", () => {
+test("Watch: a watch that is still resuming after a compaction does not miss a new write to its large range", () => {
   const store = new CompactedStore();
   store.fill("k/", 30_000);
   const start = store.machine.revision + 1;
@@ -199,7 +199,7 @@ test("a prev_kv watch is cancelled if a deleted key's previous value has been co
   assert.deepEqual(store.resume("a", 5), ["5 delete a"]);
 });
 
-test("compaction's summary of deleted keys does not cover unrelated key prefixes", () => {
+test("when compaction summarizes deleted keys as key ranges, the ranges exclude prefixes where nothing was deleted", () => {
   const shapes: [churn: (id: string, at: number) => string[], quiet: string][] = [
     [(id) => ["spec", "status", "owner"].map((name) => `/jobs/${id}/${name}`), "/"],
     [(id, at) => [`/registry/pods/ns-${at % 900}/web-${id}`], "/registry/"],
@@ -313,7 +313,7 @@ test("Watch: a resumed watch never silently skips an event, despite random write
   assert.ok(Math.min(...Object.values(seen)) > 100, JSON.stringify(seen));
 });
 
-test("Watch: resumed watches never silently miss an event when they share a range scan", () => {
+test("Watch: when many watches resume during random compactions, each gets all its events or is cancelled", () => {
   const seen = { complete: 0, cancelled: 0 };
   for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`shared proofs ${seed}`);

@@ -73,7 +73,7 @@ test("etcd Lock: cancelling a waiting call deletes its key", async () => {
   assert.deepEqual(keysOf(await client.call("Range", under("cancel"))), [holder.key]);
 });
 
-test("etcd Lock: a retry keeps its lock key when the original call is cancelled", async () => {
+test("etcd Lock: when two Lock calls wait with the same lease, cancelling the first does not delete their shared lock key", async () => {
   const [holder, first] = [await queueUp("retry"), await queueUp("retry")];
   const other = await queueUp("retry");
   const retry = await queueUp("retry", first.lease);

@@ -4,7 +4,7 @@ import type { MethodName } from "@quorate/wire/etcd";
 import { type OpenCall, OpenCalls } from "../../src/api/etcd/transport/calls/open-calls.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
-test("etcd API: a require-leader stream survives a short election, but not a long time without a leader", () => {
+test("etcd API: a stream with the require-leader option stays open for 1 s without a leader, but ends within 6 s", () => {
   const clock = new SimClock();
   let hasLeader = false;
   const calls = new OpenCalls({ clock, electionTimeoutMs: 300, hasLeader: () => hasLeader });

@@ -6,7 +6,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const LONG_TIMEOUT = { timeoutMs: 120_000 };
 
-test("etcd API: after an automatic compaction, a watch on an unchanged key can still start from a compacted revision", async () => {
+test("etcd API: a watch can start from an automatically compacted revision if the watched key has not changed since", async () => {
   const settings = { "history-ms": "0", "history-revisions": "1" };
   await using cluster = await startEtcdCluster({ size: 1, settings });
   const [key, busy] = [Buffer.from("idle"), Buffer.from("busy")];

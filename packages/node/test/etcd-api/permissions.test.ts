@@ -182,7 +182,7 @@ test("the etcd API enforces user permissions", async (t) => {
   );
 
   await t.test(
-    "permissions work for a range whose start is a maximum-length key plus a zero byte",
+    "a permission can be granted and revoked on a range whose start key is one zero byte over the key length limit",
     async () => {
       const tls = await cluster.addUser("pager");
       const longest = "p".repeat(4096);

@@ -73,7 +73,7 @@ test("an enlarged HTTP/2 flow-control window counts against the memory budget un
   assert.equal(second.sent[0]?.initialWindowSize, FLOW_CONTROL_WINDOWS.wideBytes);
 });
 
-test("an enlarged HTTP/2 flow-control window shrinks when a reply needs the memory", () => {
+test("a node shrinks a connection's enlarged HTTP/2 flow-control window to free memory for a reply", () => {
   const { limits, account, sent } = recordingSessions().open();
   limits.noteLargeRequest(account);
   assert.equal(
@@ -83,7 +83,7 @@ test("an enlarged HTTP/2 flow-control window shrinks when a reply needs the memo
   assert.equal(sent.at(-1)?.initialWindowSize, FLOW_CONTROL_WINDOWS.narrowBytes);
 });
 
-test("the server adapts its HTTP/2 stream limit to long-lived calls without sending many SETTINGS frames", () => {
+test("the server sends only a few SETTINGS frames while it raises its HTTP/2 stream limit for 1,600 long-lived calls", () => {
   const { open, expire } = recordingSessions();
   const { limits, sent, acks } = open();
   for (let count = 1; count <= 1600; count++) limits.setOpenEndedCallCount(count, Infinity);
@@ -98,7 +98,7 @@ test("the server adapts its HTTP/2 stream limit to long-lived calls without send
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
 });
 
-test("queued requests do not count toward a user's upload limit", () => {
+test("a user's upload limit counts only uploads in progress, not requests that the node has already received", () => {
   const { account } = recordingSessions().open();
   const isGranted = (): boolean => {
     const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
@@ -132,7 +132,7 @@ function fullUploads(keepsWaiting?: () => boolean) {
   return { clock, warnings, uploads, reserve, waiting: reserve() };
 }
 
-test("slow uploads delay the same user's other requests only for a limited time", () => {
+test("when a user's slow uploads fill that user's memory allowance, the user's next request waits only a few seconds", () => {
   const { clock, warnings, uploads, reserve, waiting } = fullUploads();
   for (const held of uploads) held.startSlowTimer(clock);
   clock.pass(400);

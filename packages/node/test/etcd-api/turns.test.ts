@@ -158,7 +158,7 @@ test("at the limit of unauthenticated connections, a new connection evicts the l
   ]);
 });
 
-test("flood detection: a connection may send more protocol overhead as time passes and data flows", () => {
+test("flood detection: a connection's allowance for protocol overhead grows with elapsed time and transferred data", () => {
   const socket = { bytesRead: 0, bytesWritten: 0 };
   const overhead = new OverheadMeter(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
@@ -171,7 +171,7 @@ test("flood detection: a connection may send more protocol overhead as time pass
   assert.equal(overhead.measureExcessBytes(1000), 1024 * 1024);
 });
 
-test("flood detection: a user's connections are closed when their combined protocol overhead is too high", () => {
+test("flood detection: a node closes a user's connections if together they send too much protocol overhead", () => {
   const clock = new SimClock();
   const poll = new OverheadPoller(clock, OVERHEAD_LIMITS.strangers);
   const closed: string[] = [];

@@ -21,7 +21,7 @@ test("etcd watch: with many watches on one key, the first change is sent at once
   assert.deepEqual(client.lines(), each("@5 put wide=2, put wide=3"));
 });
 
-test("etcd watch: shared events are encoded once for gRPC, and once for JSON", () => {
+test("etcd watch: events that go to several watchers are encoded only once per format (gRPC or JSON)", () => {
   const store = new WatchedStore();
   store.put("a");
   const events = [store.machine.eventAt(store.machine.changes.end - 1, false)];

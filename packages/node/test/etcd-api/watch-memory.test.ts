@@ -95,7 +95,7 @@ test("Watch: a client can cancel a watch that is waiting for memory", () => {
   assert.equal(store.budget.authenticatedPool.usage.replies, 0);
 });
 
-test("Watch: only a watch with `fragment` set survives when one revision's events exceed the memory limit", () => {
+test("Watch: when one revision's events do not fit in memory, a watch is cancelled unless it has the `fragment` option", () => {
   const { store, watch, write } = setUp();
   const [whole, fragmented] = [watch(), watch({ fragment: true })];
   store.account.charge("connections", 5.5 * MIB);

@@ -51,7 +51,7 @@ test("KvStateMachine: replies and watch events match the etcd model, across snap
   }
 });
 
-test("a Compact request for revision 1 succeeds on an empty store, even after the store's periodic maintenance has run", () => {
+test("an empty store that has been idle for a second still accepts a Compact request for revision 1", () => {
   for (const asked of [new MachineAdapter(), new ModelAdapter()]) {
     const store = new StoreAsEtcd(asked);
     store.advance(1000);

@@ -93,7 +93,7 @@ test("injected faults: each fault expires after its own duration, reports its st
   ]);
 });
 
-test("fault injection: an active fault rule overrides a one-off fault on the same link", () => {
+test("fault injection: on the same link, a rule from setLinkRules() overrides a fault from setFault() until the rule expires", () => {
   const { faults, pass, links, timers } = bench();
   faults.setFault(LINK, 300);
   faults.setLinkRules([RULE], 100);
@@ -147,7 +147,7 @@ test("message faults: a filter drops only messages that match all of its conditi
   assert.equal(passed.length, 7);
 });
 
-test("fault injection: an expiring 'hold' fault delivers up to 16 MB of held messages in order", () => {
+test("fault injection: when a 'hold' fault expires, the first 16 MB of the held messages are delivered in order", () => {
   const { faults, send, passed, pass } = bench();
   faults.setFault({ ...GATE, action: "hold" }, 100);
   const entries = [{ ...entry(1, 1), data: new Uint8Array(1024 * 1024) }];

@@ -31,7 +31,7 @@ async function openBlank(directory: string, nodeId?: string): Promise<BlankDirec
   return blank;
 }
 
-test("an uninitialized node remembers a pending bootstrap across a restart", async (t) => {
+test("an uninitialized node keeps its record of an unfinished cluster bootstrap when it restarts", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "lost+found"));
   const first = await openBlank(directory);
@@ -140,7 +140,7 @@ test("uninitialized data directory: a corrupt bootstrap record fails its checksu
   await assert.rejects(open(directory), { code: "damaged", message: /checksum/u });
 });
 
-test("a data directory counts as initialized even if raft.db appears just before locking", async (t) => {
+test("a node does not treat its data directory as empty if raft.db appears just before the node locks the directory", async (t) => {
   const directory = temporaryFolder(t);
   mockBuiltin(t, fs, "accessSync", () => writeFileSync(join(directory, "raft.db"), ""));
   assert.equal(await open(directory), null);

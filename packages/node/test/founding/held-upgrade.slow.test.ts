@@ -57,7 +57,7 @@ async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0])
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`a format upgrade stays deferred across elections, restarts and member replacements (seed ${seed})`, async (t) => {
+  test(`a deferred data format upgrade is not triggered by elections, restarts or member replacements (seed ${seed})`, async (t) => {
     const { site, n1 } = await heldCluster(t, seed);
     const random = new SeededRandom(`hold ${seed}`);
     site.keepApprovingJoins();
@@ -86,7 +86,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
   });
 }
 
-test("the newest data format is enabled immediately unless the hold-upgrades setting defers it", async (t) => {
+test("without hold-upgrades, a cluster restored from an older-format backup upgrades to the newest data format", async (t) => {
   const three = threeHosts(t);
   three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
   await founded(t, three);
@@ -195,7 +195,7 @@ test("a deferred format upgrade stays deferred after the cluster recovers from q
 });
 
 for (const entries of [1, 2, 3]) {
-  test(`a new cluster gets the newest data format despite hold-upgrades and a leader crash at entry ${entries}`, async (t) => {
+  test(`a cluster created with hold-upgrades still gets the newest data format if its first leader crashes at entry ${entries}`, async (t) => {
     const { site } = threeHosts(t);
     for (const host of site.hosts) setHold(host, true);
     site.startAll();

@@ -60,7 +60,7 @@ test("quorate init: two concurrent calls both succeed and create a single cluste
   }
 });
 
-test("quorate init: fails without reserving any node if one of the nodes is down", async (t) => {
+test("quorate init: if one node is down, the command fails and does not reserve the other nodes for the new cluster", async (t) => {
   const { site, n1, n2 } = threeHosts(t);
   n1.start();
   n2.start();
@@ -102,7 +102,7 @@ for (const fault of ["crash", "wipe"] as const) {
   });
 }
 
-test("quorate init: once one node has bootstrapped, the other nodes follow even if the command dies", async (t) => {
+test("quorate init: if the command is killed after the first node bootstraps, the other nodes still become voters", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n2, n3]);
   await site.until("n1 has founded", () => n1.volume.member !== null);
@@ -111,7 +111,7 @@ test("quorate init: once one node has bootstrapped, the other nodes follow even 
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("quorate init: a delayed message from an earlier call cannot create a second cluster", async (t) => {
+test("quorate init: when init runs twice, a delayed message from the first run cannot create a second cluster", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const { streams } = site.testbed;
   const early = await initCutFrom(site, [n1, n2, n3]);
@@ -146,7 +146,7 @@ test("quorate init: does not create an empty cluster after two of three disks ar
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });
 
-test("quorate init: fails if a node may already belong to an earlier cluster", async (t) => {
+test("quorate init: fails if an interrupted init reserved one of the nodes for a cluster that may have run", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n3]);
   n3.crash();
@@ -162,7 +162,7 @@ test("quorate init: fails if a node may already belong to an earlier cluster", a
   assert.ok(site.hosts.every(({ volume }) => volume.member === null));
 });
 
-test("quorate init: fails if a member that joined later still has the cluster's data", async (t) => {
+test("quorate init: fails if all initial members are wiped but an added member still has the cluster's data", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   site.addHost({ name: "n4", machine: "n4" }).start();
   await site.untilVoters();

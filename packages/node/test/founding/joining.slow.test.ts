@@ -28,7 +28,7 @@ function hostOfLeader(site: SimSite): SimNode {
   return host;
 }
 
-test("a wiped node waits for a timeout before it rejoins under a new member id", async (t) => {
+test("a wiped node rejoins under a new member id once its old id has been silent for the replacement timeout", async (t) => {
   const { site, n3 } = await founded(t);
   wipe(n3);
   await site.testbed.runFor(SIM_AUTO_REPLACE_MS - 500);
@@ -123,7 +123,7 @@ test("joining: a member that comes back while it is being replaced stays a voter
   assert.deepEqual([site.isVoter(n3), site.isVoter(twin)], [true, false]);
 });
 
-test("joining: a new leader restarts the timeout for replacing an unresponsive member", async (t) => {
+test("joining: a newly elected leader waits the full timeout before it replaces an unresponsive member", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   site.addHost({ name: "n3", machine: "twin" });
   for (const host of [n1, n2, n3]) host.crash();
@@ -224,7 +224,7 @@ for (const side of ["leader", "joiner"] as const) {
   });
 }
 
-test("joining: a node that was added and then removed without its knowledge joins under a new id", async (t) => {
+test("joining: a node gets a new id if it crashed while joining and was then removed from the cluster", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   site.onConfigurationAppended = () => n4.crash();

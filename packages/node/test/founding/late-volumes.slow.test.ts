@@ -77,7 +77,7 @@ for (const [size, limit] of [
   });
 }
 
-test("the cluster delays the automatic replacement of a second member while another voter is down", async (t) => {
+test("after automatically replacing one wiped member, the cluster does not replace a second while another voter is down", async (t) => {
   const site = await foundedWith(t, 5);
   const [n1, n2, n3] = site.hosts;
   assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
@@ -92,7 +92,7 @@ test("the cluster delays the automatic replacement of a second member while anot
 });
 
 for (const way of ["promote", "force"] as const) {
-  test(`a member removal that makes the quorum depend on provisional voters is allowed with '${way}'`, async (t) => {
+  test(`a member removal is refused if the quorum would depend on provisional voters, until the operator uses '${way}'`, async (t) => {
     const site = await foundedWith(t, 5);
     for (const host of site.hosts.slice(3)) {
       wipe(host);
@@ -164,7 +164,7 @@ test("a removed node needs approval to rejoin once the cluster has used up its a
   await site.untilVoters();
 });
 
-test("a node rejoins without a membership change if its data volume is mounted late", async (t) => {
+test("a node that boots before its data volume is mounted rejoins without a membership change", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.testbed.runFor(SIM_AUTO_REPLACE_MS / 2);
@@ -177,7 +177,7 @@ test("a node rejoins without a membership change if its data volume is mounted l
 
 for (const isConfirmed of [false, true]) {
   const successor = isConfirmed ? "a confirmed replacement member" : "a replacement member";
-  test(`a member is not replaced if its missing volume returns just as ${successor} is added`, async (t) => {
+  test(`a node keeps its membership if its missing data volume is mounted just as the cluster adds ${successor}`, async (t) => {
     const { site, n2, n3 } = await founded(t);
     if (isConfirmed) {
       wipe(n2);

@@ -46,12 +46,12 @@ test("name detection: a node without data finds its initial-cluster entry by hos
   assert.equal(everywhere, "n2 0.0.0.0:7001 b.example:7001");
 });
 
-test("name detection: a pod that is not in initial-cluster derives its address from the StatefulSet's pattern", async () => {
+test("name detection: a StatefulSet pod missing from initial-cluster infers its own address from the listed pods' addresses", async () => {
   const pods = { "initial-cluster": "db-0=db-0.db.svc:7001,db-1=db-1.db.svc:7001" };
   assert.equal(await detectName(machineOf("db-4"), pods), "db-4 db-4.db.svc:7001 db-4.db.svc:7001");
 });
 
-test("name detection: fails with an explanation if no entry or several entries match the machine", async () => {
+test("node name detection: fails unless exactly one member in initial-cluster matches this machine", async () => {
   await assert.rejects(
     detectName(machineOf("b.other", "10.0.0.9")),
     /lists neither .* \(b\.other\)/u,

@@ -15,7 +15,7 @@ function reservation({ hosts }: Operator["site"]): FoundRequest {
   return { type: "Found", requestId: 1, step: "reserve", ballot: 1, founders };
 }
 
-test("an uninitialized node rejects a bootstrap request that conflicts with its own state", () =>
+test("an uninitialized node rejects a bootstrap request with the wrong members, data directory or restore step", () =>
   operate(3, async ({ site, target, host }) => {
     const reserve = reservation(site);
     const addresses = host(1).settings.initialCluster;
@@ -75,7 +75,7 @@ test("an uninitialized node rejects a bootstrap request once it has seen that th
     );
   }));
 
-test("cluster discovery: ignores a malformed address, and reports a leader that has become unreachable", () =>
+test("cluster discovery: if the discovered leader crashes, a request to join reports 'connection refused'", () =>
   operate(1, async ({ target, host }) => {
     await initCluster(target);
     const search = new ClusterSearch(target, target.endpoints, "n2:7001");

@@ -50,7 +50,7 @@ test("restore: stopping before or during the write of the initial snapshot leave
   }
 });
 
-test("restore: the memory estimate counts application state at twice its size", () => {
+test("restore: the memory check assumes that loading application state takes twice the state's size", () => {
   const backup = { sizeBytes: 200 * 2 ** 20, keys: 0 };
   const withApplication = { ...backup, applicationBytes: backup.sizeBytes };
   assert.equal(refuseForMemory(backup, 512 * 2 ** 20), null);

@@ -150,7 +150,7 @@ test("restore: a different backup can be restored after an interrupted restore",
   assert.equal(await dayOf(site), "tuesday");
 });
 
-test("a restore that resumes an hour later recomputes the cluster's initial revision", async (t) => {
+test("a restore that resumes an hour after a crash recomputes the initial revision from the current time", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
   const planned = n1.waitingStatus()?.reservation?.restore?.revision ?? Infinity;
@@ -195,7 +195,7 @@ test("restore: nodes reject an upload that does not match the announced backup, 
   succeeded(await site.initAndWait());
 });
 
-test("restore: a node that loses its copy of the backup joins as a new member", async (t) => {
+test("restore: if a node loses the backup during the restore, the node joins the cluster as a new member", async (t) => {
   const { site, n1, n3 } = blankHosts(t, MONDAY);
   let victim = n1;
   const run = await injectFaultAt(site, "created", (first) => {
@@ -210,7 +210,7 @@ test("restore: a node that loses its copy of the backup joins as a new member", 
   assert.match(victim.status()?.nodeId ?? "", /^n\d\./u);
 });
 
-test("restore: can run on a subset of the listed nodes, and the other nodes join afterwards", async (t) => {
+test("restore: two of three configured nodes can restore a backup, and the third joins them afterwards", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const { scheduler, streams } = site.testbed;
   n1.start();

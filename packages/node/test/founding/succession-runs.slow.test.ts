@@ -28,7 +28,7 @@ test("simulation: when a new cluster replaces an old one, every old member stops
   }
 });
 
-test("cluster replacement simulation: catches a cluster that does not record which cluster it replaced", async () => {
+test("cluster replacement simulation: fails if the new cluster does not record the old cluster's id", async () => {
   await assert.rejects(simulateSuccession(1, { omitsReplacedOrigin: true }), {
     name: "InvariantViolation",
   });

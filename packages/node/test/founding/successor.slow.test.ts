@@ -104,7 +104,7 @@ test("cluster replacement: an embedded node reports that its cluster was replace
   });
 });
 
-test("cluster replacement: under TLS, only a peer with the cluster's node certificate can announce a replacement", async (t) => {
+test("cluster replacement: under TLS, a peer needs a node certificate to tell a node that its cluster was replaced", async (t) => {
   const [plain] = await localConfigs(t, 1);
   const server = await startOne(t, await withCertificate(plain, true));
   const origin = await eventually("an origin", () => server.status().origin ?? undefined);
@@ -126,7 +126,7 @@ test("cluster replacement: under TLS, only a peer with the cluster's node certif
   assert.ok(existsSync(join(plain.dataDirectory, REPLACED_FILE)));
 });
 
-test("a client switches to a replacement cluster only if that cluster is in the client's endpoint list", async (t) => {
+test("a client moves from an old cluster to its replacement only if the client's endpoints include the replacement", async (t) => {
   const [old, other] = await startServers(t, 2);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const tool = createClient(t, old.listenAddress);

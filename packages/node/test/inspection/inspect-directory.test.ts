@@ -195,7 +195,7 @@ test("data verify: rejects a directory that is in use, changes during the check 
   await assert.rejects(examine(t, scratchDirectory), { code: "notBootstrapped" });
 });
 
-test("data inspect: reports that the directory's cluster has been replaced", async (t) => {
+test("data inspect: reports the state 'replaced' for a data directory whose cluster was superseded by a new cluster", async (t) => {
   const directory = place.bootstrapped(t);
   markReplaced(directory, {});
   const report = await examine(t, directory, false);

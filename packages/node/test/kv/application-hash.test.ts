@@ -61,7 +61,7 @@ function timedMember(costMs: number, salt = "") {
 
 const COMMAND = { kind: "application", command: bytes("") } as const;
 
-test("application: members with slow hash() functions still detect divergence, and spend bounded time on hashing", () => {
+test("application: a follower detects that its state differs from the leader's even if the application's hash() is slow", () => {
   // A member whose hash takes no time computes it at every check, as released versions do.
   for (const [leaderMs, followerMs] of [
     [200, 200],

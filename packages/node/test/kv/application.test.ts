@@ -65,7 +65,7 @@ test("application: a snapshot contains the application's state as of the start o
   }
 });
 
-test("application: a node that has no application cannot apply application commands or load a snapshot with application state", () => {
+test("application: a node started without the application module rejects the application's commands and snapshots", () => {
   const stream = readAll(storeWith("one").machine.snapshot());
   const plain = storeAt(2);
   plain.put("key", "value");

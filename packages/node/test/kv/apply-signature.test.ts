@@ -23,7 +23,7 @@ function countArguments(second: string, body = ""): Set<number | undefined> {
   );
 }
 
-test("apply() gets no context argument if its second parameter defaults to a boolean, number or string", () => {
+test("the application's apply() is not passed a context if its second parameter has a default such as false or 0", () => {
   for (const value of [
     "false",
     "!0",
@@ -63,7 +63,7 @@ test("an application's apply() receives the context even if that parameter defau
   }
 });
 
-test("application: apply(command, x = false) gets the context as x only if its code uses x that way", () => {
+test("application: apply() receives the entry's context in an optional second parameter only if its source reads context fields from it", () => {
   for (const body of [
     "x ? x.index : 0",
     "x?.timeMs",

@@ -59,7 +59,7 @@ test("KvStateMachine: borrowedBytes measures the memory that stored values share
   assert.ok(store.reservedBytes <= reservedBytes - LARGE);
 });
 
-test("KvStateMachine: the state growth counter (grownBytes) includes only key-value pairs of 1 KiB or more", () => {
+test("KvStateMachine: the grownBytes counter ignores key-value pairs smaller than 1 KiB", () => {
   const store = new KvStateMachine();
   store.apply(put(1, "a", 1023));
   store.apply(put(2, "b", 1022));
@@ -86,7 +86,7 @@ test("KvStateMachine: the state growth counter (grownBytes) is reset when a snap
   }
 });
 
-test("KvStateMachine: a range reply in packed format includes values that still live in the Raft log's buffers", () => {
+test("KvStateMachine: a range read in the packed format correctly returns a value that shares memory with the Raft log", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(put(2, "b", 10));

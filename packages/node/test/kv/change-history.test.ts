@@ -134,7 +134,7 @@ test("key history: store format version 8 adds each change's timestamp and autho
   assert.deepEqual([hashesAt(7).size, hashesAt(8).size], [1, 6]);
 });
 
-test("key history: a timestamp never makes a log entry invalid or too large", () => {
+test("key history: a command's timestamp is clamped if out of range, and omitted if the log entry has no room for it", () => {
   const timeOf = (proposedAtMs: number, command: KvCommand = put("a")): number | null => {
     const data = encodeCommand(command, { clusterTimeMs: 1, session: null, proposedAtMs });
     assert.ok(data.length <= ENTRY_DATA_MAX_BYTES);
@@ -185,7 +185,7 @@ test("when looking up a revision by time fails, the error says whether the revis
   assert.match(refusal(), /compacted/u);
 });
 
-test("history: each page takes bounded work, and a single-key query scans only that key's versions", () => {
+test("history: reading one page of changes stays within the work budget, even in a store with 20,000 changes", () => {
   const store = timedStore();
   applyAt(store, 1, put("a"));
   for (let count = 0; count < 20_000; count++) store.put("hot", "v");
@@ -222,7 +222,7 @@ test("history: each page takes bounded work, and a single-key query scans only t
   }
 });
 
-test("key history: a newest-first listing survives a compaction between pages, but an oldest-first one fails", () => {
+test("key history: after a compaction, fetching the next page works in newest-first order, but fails in oldest-first order", () => {
   const store = timedStore();
   for (const [second, key] of ["c", "b", "b", "a", "d", "e"].entries()) {
     applyAt(store, second, put(key));
@@ -257,7 +257,7 @@ test("history: an arbitrary cursor returns no keys outside the requested range",
   }
 });
 
-test("key history: the author table evicts deleted users when it is full", () => {
+test("key history: when the table of author names is full, the names of deleted users are evicted", () => {
   assert.ok(AUTHOR_TABLE_CAPACITY > LIMITS.users.value);
   const authors = new Authors();
   const numberOf = (name: string) =>

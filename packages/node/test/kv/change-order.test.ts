@@ -42,7 +42,7 @@ test("pushInOrder: sorts changes by revision, then by sub-revision", () => {
   assert.deepEqual(order([], 0, 0), []);
 });
 
-test("pushInOrder: pushes nothing if a change is missing, duplicated or outside the revision range", () => {
+test("pushInOrder: rejects a list of key changes that has a gap, a duplicate or an out-of-range revision", () => {
   const sound = [
     [5, 0],
     [6, 0],

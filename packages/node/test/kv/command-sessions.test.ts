@@ -74,7 +74,7 @@ test("application commands: a retry gets the original reply, even after a restor
   }
 });
 
-test("application commands: a retry is not applied again, even if the reply was too large or too old to cache", async () => {
+test("application commands: a retried command does not run twice, even if its original reply is not in the cache", async () => {
   const member = new Member();
   assert.equal(replyOf(member.send(1, REPLY_MAX_BYTES + 1)).length, REPLY_MAX_BYTES + 1);
   assert.equal(replyOf(member.send(1)), "commandApplied");

@@ -19,7 +19,7 @@ test("KvStateMachine: after a compaction, isFreeing stays true until all compact
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: isFreeing is false while a watch still needs the compacted history", () => {
+test("KvStateMachine: does not report that it is freeing compacted history while a watch still needs that history", () => {
   const { machine } = compacted();
   machine.holdChanges(machine.changes.start);
   assert.equal(machine.isFreeing, false);

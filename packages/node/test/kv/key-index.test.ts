@@ -48,7 +48,7 @@ test("KeyIndex: grows to 50,000 keys with bounded memory per key", () => {
   assert.ok(index.reservedBytes < 50_000 * 8 * 3);
 });
 
-test("KeyIndex: keys queued with addBatched() are found after settle()", () => {
+test("KeyIndex: finds every key added with addBatched() once the batches are flushed", () => {
   const index = new KeyIndex((slot, key) => slot === new DataView(key.buffer).getUint32(0));
   const keyOf = (slot: number): Uint8Array => {
     const key = new Uint8Array(4);

@@ -61,7 +61,7 @@ test("KvSnapshot: a snapshot taken mid-compaction keeps the applied index and re
   assert.ok(snapshots > 1);
 });
 
-test("a snapshot in progress does not lose client sessions when they are renewed", () => {
+test("a snapshot includes client sessions that are renewed while the snapshot is being written", () => {
   const store = new StoreUnderTest();
   const ids = [1, 2, 3, 4];
   for (const _ of ids) store.apply({ kind: "openSession", ttlMs: 5000 });

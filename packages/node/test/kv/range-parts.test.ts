@@ -66,7 +66,7 @@ test("paged ranges: countOnly matches a full scan at any revision, while keys ar
   }
 });
 
-test("range reads: counting a large range a second time takes only one request", () => {
+test("range reads: counting the keys of a large range takes several requests the first time, but only one the second time", () => {
   const store = storeOf(10_000);
   const counts = (): number[] =>
     partsOf(store.machine, { ...ALL, countOnly: true }).map(({ count }) => count);

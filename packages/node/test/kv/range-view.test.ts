@@ -121,7 +121,7 @@ function randomSelection(random: SeededRandom, store: Store, keys: number): Rang
   });
 }
 
-test("a range reply that is encoded incrementally equals one encoded all at once, despite concurrent writes and compaction", () => {
+test("writes and compactions do not change a range reply while it is being encoded in slices", () => {
   for (let seed = 0; seed < sampled(60); seed++) {
     const random = new SeededRandom(`slices ${seed}`);
     const store = new Store(random.pick([0, 2 ** 31 - 100, 1.9e15]));
@@ -245,7 +245,7 @@ test("a transaction's comparison over a large range does not see concurrent writ
   assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NO_SLOT).version, 1);
 });
 
-test("compacted values that a range read still needs do not count against the store quota", () => {
+test("the store quota does not count compacted values that stay in memory for an unfinished range read", () => {
   const store = new Store();
   const overwrite = (prefix: string): void => {
     times(10, (at) => store.put(keyAt(prefix, at), filled(MIB)));
@@ -268,7 +268,7 @@ test("compacted values that a range read still needs do not count against the st
   assert.deepEqual(state(), [0, 0, 10]);
 });
 
-test("an open range scan loses access to compacted values after 8 MiB of new writes", () => {
+test("the store keeps compacted values for an unfinished range scan only until another 8 MiB has been written", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const { view } = store.open(read(first("k", 1)));
@@ -281,7 +281,7 @@ test("an open range scan loses access to compacted values after 8 MiB of new wri
   assert.ok(store.versions.oldVersionBytes < MIB);
 });
 
-test("holdWithin() keeps a compacted revision readable for a scan until the store is nearly full", () => {
+test("holdWithin() lets a range scan keep reading a compacted revision until the store nears the given size limit", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const selection = read(first("k", 1), { revision: store.revision });
@@ -317,7 +317,7 @@ for (const [freeMib, loss, heldMib] of [
   [1, "compacted", [0, 7]],
   [20, null, [7, 0]],
 ] as const) {
-  test(`a reply to a slow client does not tie up the space that new writes need (${freeMib} MiB of quota free)`, async () => {
+  test(`the store keeps compacted values for a slow reader only if that leaves room for new writes (${freeMib} MiB of quota free)`, async () => {
     const store = new Store();
     times(7, (at) => store.put(keyAt("k", at), filled(MIB)));
     const timers: (() => void)[] = [];

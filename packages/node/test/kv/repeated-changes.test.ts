@@ -53,7 +53,7 @@ function hasGaps(snapshot: Uint8Array): boolean {
   return check.finish().hasGapsAtCompaction;
 }
 
-test("a snapshot keeps every change made at exactly the compaction revision", () => {
+test("a snapshot keeps every change whose revision equals the compaction revision", () => {
   const machine = storeWithRepeatedChanges();
   const snapshot = readAll(machine.snapshot());
   const events = ["put c", "delete a", "delete b", "delete c", "put a", "put d"];
@@ -62,7 +62,7 @@ test("a snapshot keeps every change made at exactly the compaction revision", ()
   assert.equal(hasGaps(snapshot), false);
 });
 
-test("loading and saving a snapshot from release 0.2.0 closes the gaps in its event history", () => {
+test("when a snapshot from release 0.2.0 has gaps in its event history, loading it and saving it again removes the gaps", () => {
   const snapshot = Buffer.from(WRITTEN_BY_0_2, "hex");
   assert.equal(hasGaps(snapshot), true);
   const rescued = loaded(snapshot);

@@ -68,7 +68,7 @@ test("Sessions: a retry gets the original response, even if that response was a 
 });
 
 // Rules: 50
-test("Sessions: retrying a transaction fails once the revision that it reads is compacted (etcd #18667)", () => {
+test("Sessions: a retried transaction fails if it reads a revision that has since been compacted (etcd #18667)", () => {
   const store = storeAt(2);
   for (let at = 1; at <= 10; at++) store.put("k", `${at}`);
   const session = { sessionId: open(store), serial: 1, ackedBelow: 1 };

@@ -50,7 +50,7 @@ function withChecksums(snapshot: Buffer, original: Buffer): Buffer {
 }
 
 for (const level of [1, 2, 6]) {
-  test(`snapshot verification accepts exactly those snapshots that can be loaded, in store format version ${level}`, () => {
+  test(`the snapshot verifier and the snapshot loader agree on which snapshots are valid (store format ${level})`, () => {
     const original = readAll(storeAt(level).machine.snapshot(), 150);
     const verdicts = new Set<string>();
     const change = fc.tuple(fc.nat(original.length - 1), fc.constantFrom(1, 2, 3, 4, 0x80));

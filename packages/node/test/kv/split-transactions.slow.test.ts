@@ -151,7 +151,7 @@ test("incremental apply: large reads of a past revision run in small steps", () 
   }
 });
 
-test("incremental apply: a sort by value stays stable while compaction moves the values in memory", () => {
+test("incremental apply: a range sorted by value comes out in the right order even if compaction runs during the sort", () => {
   const twins = upgraded();
   const random = new SeededRandom("sort");
   const ranks = times(200, () => random.below(20));
@@ -191,7 +191,7 @@ test("incremental apply: a sort by value stays stable while compaction moves the
   assert.ok(!twins.parts.isSweepBehind);
 });
 
-test("a half-applied transaction can start over after a snapshot is loaded", () => {
+test("when loading a snapshot interrupts a transaction, the store can apply that transaction again from the start", () => {
   const twins = upgraded();
   const { parts } = twins;
   twins.load(times(100, (at) => put(keyAt("k", at))));
@@ -230,7 +230,7 @@ function leased(count: number, keyBytes?: number): StorePair {
 }
 
 for (const [name, command] of Object.entries(REMOVALS)) {
-  test(`incremental apply: the ${name} of many leased keys runs in small steps`, () => {
+  test(`incremental apply: the store splits the ${name} of 6,000 leased keys into small steps`, () => {
     const twins = leased(6000, 1024);
     twins.apply(command);
     assert.ok(twins.parts.keyCount <= 1);
@@ -274,7 +274,7 @@ test("incremental apply: a command writes nothing if its session or serial numbe
   assert.equal(kindOf(revocation, full + 2, full + 2), "sessionExpired");
 });
 
-test("incremental apply: a simulated cluster stays correct when every step yields to the event loop", async () => {
+test("incremental apply: a simulated cluster stays correct when nodes pause as often as possible while applying an entry", async () => {
   let pauses = 0;
   class PausingMachine extends KvStateMachine {
     #parts = 0;

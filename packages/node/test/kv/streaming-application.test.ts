@@ -54,7 +54,7 @@ test("streaming snapshots: two overlapping snapshots each hold the state from wh
   }
 });
 
-test("streaming snapshots: chunks of any size stay intact although the save buffer is reused", async () => {
+test("streaming snapshots: an application can reuse its buffer for each chunk without corrupting the snapshot", async () => {
   const lines = Array.from({ length: 40 }, (_, at) =>
     `${at % 10}`.repeat(at === 20 ? 1_200_000 : 1 + ((at * 79_193) % 250_000)),
   );
@@ -173,7 +173,7 @@ test("concurrent preservingApplicationState() calls run one at a time, and the a
   assert.deepEqual(application.lines, ["initial"]);
 });
 
-test("a node prefers an application's loadChunks() to load() only if its save() produces chunks", async () => {
+test("a node calls an application's loadChunks() if save() produces chunks, and calls load() otherwise", async () => {
   const stream = await snapshotOf("one", "two");
   const subclass = Object.assign(new Lines(), { load: () => assert.fail("load") });
   await loadInto(new KvStateMachine(subclass), stream);

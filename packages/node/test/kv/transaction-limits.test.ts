@@ -89,7 +89,7 @@ for (const [name, make] of Object.entries(UNDERESTIMATED)) {
     assert.equal(store.machine.stateHash(), hash);
   });
 
-  test(`store format version 2 applies a transaction even if the reply is too large: ${name}`, () => {
+  test(`in store format version 2, a transaction takes effect even if its reply exceeds the size limit: ${name}`, () => {
     const [stored, steps] = make();
     const store = new Store(2, stored);
     const session = store.newSession();
@@ -141,7 +141,7 @@ test("transaction limits: the largest accepted reply still decodes within the wi
   assert.equal(decodeBody(frame.subarray(4)).type, "TxnReply");
 });
 
-test("retrying a transaction fails once the revision it read has been compacted", () => {
+test("a retry of an applied transaction gets an error if the values that the transaction read have been compacted", () => {
   const store = new Store(3, [put(bytes("k"), bytes("old"))]);
   const session = store.newSession();
   const transaction = unconditional(

@@ -133,7 +133,7 @@ test("when the replies to several transactions together exceed a connection's ca
   }
 });
 
-test("a range reply truncates a huge end key in its next-page cursor", async (t) => {
+test("when a range request has a huge end key, the reply's next-page cursor holds a truncated copy of that key", async (t) => {
   const node = await LimitsNode.start(t);
   await node.load(
     times(2, (at) => put(keyAt("b", at), filled(MIB))),

@@ -57,7 +57,7 @@ test("limits: a request is accepted up to each limit, and refused without effect
     for (const limit of LIMITS) {
       const { name, value, direction = 1, refusal } = limit;
       await t.test(
-        `the limit on the ${name} is enforced for requests sent through ${way}`,
+        `a request sent through ${way} is refused if it breaks the limit on the ${name}`,
         async () => {
           await assertRefused(
             node,
@@ -73,7 +73,7 @@ test("limits: a request is accepted up to each limit, and refused without effect
       );
     }
     await t.test(
-      `a transaction sent through ${way} may reach every limit, but must not exceed any`,
+      `a transaction sent through ${way} is accepted exactly at its limits, and refused if it exceeds any of them`,
       async () => {
         const names = Object.keys(TRANSACTION_MAX) as (keyof Amounts)[];
         const beside = (name: keyof Amounts, by: number): Promise<Request> =>

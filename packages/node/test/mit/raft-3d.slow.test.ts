@@ -70,7 +70,7 @@ const FAULT_CASES: Readonly<Record<string, FaultOptions & { claim: string }>> = 
 };
 
 for (const [name, { claim, ...trouble }] of Object.entries(FAULT_CASES)) {
-  test(`${name}: ${claim} catches up from a snapshot when it returns`, async (seed) => {
+  test(`${name}: ${claim} rejoins the cluster and catches up by installing a snapshot`, async (seed) => {
     const group = await snapCommon(seed, trouble);
     assert.ok(group.cluster.coverage.count("snapshotsInstalled") > 5, "none was installed");
   });

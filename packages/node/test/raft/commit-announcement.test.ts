@@ -42,7 +42,7 @@ test("when a leader is continuously replicating entries, it sends no extra messa
   assert.deepEqual(commit(server), []);
 });
 
-test("in a burst of writes, the leader announces only the first four commits immediately", () => {
+test("the leader notifies its followers at once of the first four commits in a burst, but not of the fifth", () => {
   const server = new ServerUnderTest().lead();
   server.tick(6);
   const recipients = Array.from({ length: 5 }, () => {

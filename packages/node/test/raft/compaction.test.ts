@@ -114,7 +114,7 @@ test("Compaction: a snapshot records the configuration as of its last included e
 });
 
 // Rules: 28
-test("Compaction: a server reverts to its snapshot's configuration when a newer one is overwritten (§6)", () => {
+test("Compaction: when a configuration entry is overwritten, the server falls back to the configuration in its snapshot (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, config: { trailingEntries: 1 } });
   const settled = configurationEntry(1, 1, { voters: ["n1", "n2"], retired: ["n3"] });
   const later = configurationEntry(3, 1, { voters: ["n1", "n2"], learners: ["n4"] });
@@ -128,7 +128,7 @@ test("Compaction: a server reverts to its snapshot's configuration when a newer 
   assert.deepEqual(server.core.view().configuration.retired, ["n3"]);
 });
 
-test("Compaction: a new server takes no snapshot at an index before its first configuration entry", () => {
+test("Compaction: a new server takes a snapshot only if the snapshot would cover a configuration entry", () => {
   const server = new ServerUnderTest({ voters: [], currentTerm: 1 });
   const adds = configurationEntry(3, 1, { voters: ["n2"], learners: ["n1"] });
   const entries = [entry(1, 1), entry(2, 1), adds];

@@ -67,7 +67,7 @@ test("a leader with a stalled disk steps down if it cannot transfer leadership (
   assert.equal(server.core.view().role, "follower");
 });
 
-test("a leader whose stalled disk has recovered stays leader after a failed leadership transfer", () => {
+test("a leader whose disk recovers from a stall stays leader if its attempt to transfer leadership fails", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickWithAcks(server, TICKS.electionTicks);

@@ -211,7 +211,7 @@ test("Leader stickiness: a follower with a live leader grants no vote and keeps 
   assert.equal(server.core.view().currentTerm, 1);
 });
 
-test("Leader stickiness: a follower votes again after the minimum election timeout (Diss. §4.2.3)", () => {
+test("Leader stickiness: a follower grants votes once its leader has been silent for the minimum election timeout (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, dice: [0, 0, 9] });
   server.receive("n2", appendEntries({ term: 1 }));
   server.tick(TICKS.electionTicks);

@@ -55,7 +55,7 @@ test("InstallSnapshot: a chunk with a stale term is rejected and not stored (Fig
 });
 
 // Rules: 19
-test("CheckQuorum: rejections of stale snapshot chunks do not keep a leader from stepping down (Diss. §6.2)", () => {
+test("CheckQuorum: a leader steps down if the only replies it gets are rejections of an earlier term's snapshot (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const { currentTerm: term } = server.core.view();
   // Sent when n1 led term 4, and long on its way.
@@ -200,7 +200,7 @@ test("a follower skips installing a snapshot if its log caught up during the tra
   assert.equal(server.core.view().commitIndex, 2);
 });
 
-test("a follower does not acknowledge unwritten entries that it discarded to install a snapshot", () => {
+test("when a snapshot replaces entries that a follower has not yet written to disk, the follower does not acknowledge them", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   server.receive("n3", appendEntries({ term: 2, leaderId: "n3", entries: [entry(1, 1)] }));
   server.receive("n3", appendAfter(2, [1, 1], [entry(2, 1), entry(3, 1)], { leaderId: "n3" }));
@@ -274,7 +274,7 @@ test("when a server installs a snapshot while it is campaigning, it abandons the
   }
 });
 
-test("Snapshot install: later entries are not applied until the state machine has loaded the snapshot", () => {
+test("Snapshot install: entries that follow the snapshot are applied only after the state machine has loaded it", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
@@ -493,7 +493,7 @@ test("Cluster: a follower catches up although the leader changes during its snap
   assert.equal(cluster.appliedEntries("n3").length, cluster.view("n2").lastLogIndex);
 });
 
-test("a follower adopts a snapshot's configuration even if its discarded log had a later one (§6)", () => {
+test("when a snapshot replaces a follower's log, the snapshot's configuration overrides one at a higher index in that log (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const undone = configurationEntry(7, 1, { voters: ["n1", "n9"] });
   const entries = [1, 2, 3, 4, 5, 6].map((index) => entry(index, 1));

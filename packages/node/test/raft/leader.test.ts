@@ -145,7 +145,7 @@ test("CheckQuorum: when the processes of a majority of servers have exited, the 
 });
 
 // Rules: 55
-test("CheckQuorum: a follower with a stalled disk still counts as active, even in the probe state (Diss. §10.2.1)", () => {
+test("CheckQuorum: a leader does not step down while it probes followers whose disks are stalled (Diss. §10.2.1)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.propose("n1", "lost on its way");

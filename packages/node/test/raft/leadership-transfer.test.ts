@@ -108,7 +108,7 @@ test("Leadership transfer: by default, the leader prefers a voter that has all c
   }
 });
 
-test("Leadership transfer: the leader can always choose a target itself while followers answer heartbeats", () => {
+test("Leadership transfer: a transfer with no named target can start at any tick, as long as followers answer heartbeats", () => {
   for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
     const server = new ServerUnderTest().lead();
     for (let passed = 0; passed < ticks; passed += 1) {

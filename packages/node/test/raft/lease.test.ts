@@ -17,7 +17,7 @@ function isGranted(server: ServerUnderTest, request: RequestVote): boolean {
   return server.core.view().votedFor === "n3";
 }
 
-test("Leader lease: a follower withholds its vote during the lease, even after seeing a higher term (Diss. §6.4.1)", () => {
+test("Leader lease: a follower refuses to vote during the leader's lease, even after a higher term makes it forget that leader (Diss. §6.4.1)", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads } });
     server.tick(TICKS.electionTicks);
@@ -46,7 +46,7 @@ test("Leader lease: a follower refuses to vote until the lease expires, even in 
   }
 });
 
-test("Leader lease: a follower already in the new term still votes for the transfer target (Diss. §3.10)", () => {
+test("Leader lease: a follower votes for the target of a leadership transfer, even if it has already learned of the target's term (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, ...LEASES });
   server.receive("n2", appendEntries({ term: 1 }));
   server.receive("n3", { type: "PreVoteReply", term: 2, preVoteTerm: 2, voteGranted: false });
@@ -72,7 +72,7 @@ test("Leader lease: a restarted follower withholds its vote, because a lease may
   }
 });
 
-test("Leader lease: with lease reads on, the leader's exit does not trigger an early election", () => {
+test("Leader lease: with lease reads enabled, a follower waits the full election timeout even if it knows that the leader is down", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads } });
     server.receive("n2", appendEntries({ term: 1 }));
@@ -142,7 +142,7 @@ test("Leader lease: a heartbeat round is confirmed once a majority of voters ack
   assert.equal(server.core.view().confirmedRound, round);
 });
 
-test("Leader lease: a single-node cluster confirms its heartbeat rounds without any reply", () => {
+test("Leader lease: the leader of a single-node cluster needs no heartbeat replies to confirm its leadership", () => {
   const server = new ServerUnderTest({ voters: ["n1"], ...LEASES }).lead();
   server.tick(3 * TICKS.heartbeatTicks);
   const { round, confirmedRound } = server.core.view();

@@ -74,7 +74,7 @@ test("Membership change: C_old,new takes effect when appended, and C_new is appe
 });
 
 // Rules: 31, S22
-test("Membership change: committing an entry older than C_old,new does not end joint consensus (§6)", () => {
+test("Membership change: the leader does not append C_new when only the entries before C_old,new are committed (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.change({ voters: ["n1", "n2", "n4"] });
@@ -301,7 +301,7 @@ test("New leader: completes an unfinished membership change from its log", () =>
 });
 
 // Rules: 31, S23c
-test("a new leader commits its no-op before it appends C_new, even if C_old,new is already committed", () => {
+test("a leader elected after C_old,new is committed appends C_new only after committing its own no-op entry", () => {
   const joint = configurationEntry(1, 1, {
     voters: ["n1", "n2"],
     votersOutgoing: ["n1", "n2", "n3"],
@@ -682,7 +682,7 @@ for (const [how, storesMore] of [
   ["acknowledged more entries", appendReply({ term: 1, prevLogIndex: 5, matchIndex: 5 })],
   ["installed a snapshot", installReply({ term: 1, lastIncludedIndex: 5 })],
 ] as const) {
-  test(`Lost log: a stale rejection does not reset matchIndex if the follower has since ${how}`, () => {
+  test(`Lost log: the leader keeps a follower's matchIndex when an old rejection arrives after the follower has ${how}`, () => {
     const server = new ServerUnderTest().lead();
     for (let count = 0; count < 4; count += 1) server.step((core) => core.propose(command("x")));
     server.persistAll();

@@ -24,7 +24,7 @@ test("Outbox: when several acknowledgements wait for the same disk write, only t
   assert.deepEqual(coalesce(earlier, later), [later]);
 });
 
-test("Outbox: keeps an older reply if the newer one does not make it redundant (Raft §5.3, Diss. §6.4)", () => {
+test("Outbox: does not merge two AppendEntries replies if that would lose information (Raft §5.3, Diss. §6.4)", () => {
   const later = acknowledgement({ matchIndex: 4, round: 3 });
   const rejection = { success: false, matchIndex: 0, prevLogIndex: 9, conflictIndex: 5 };
   for (const earlier of [

@@ -84,7 +84,7 @@ test("Group commit: entries that arrive during a disk write are batched into the
 });
 
 // Rules: 20
-test("entries that are replaced during their disk write do not count as durable (Raft §5.3)", () => {
+test("a follower's durable index does not advance past an entry that a new leader replaced while it was being written (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   // Entry 2 of term 1 is being written when the leader of term 2 replaces it …
   server.receive("n2", append(2, 1, 1));

@@ -41,7 +41,7 @@ test("in basic Raft election mode, a follower votes for an up-to-date candidate 
   }
 });
 
-test("even in basic election mode, a follower ignores RequestVote from non-members or during a leader lease", () => {
+test("in basic election mode, a follower still ignores RequestVote if the sender is not a member or the leader holds a lease", () => {
   for (const [from, leaseReads] of [
     ["n9", false],
     ["n3", true],

@@ -72,7 +72,7 @@ test("ReadIndex: a reply to an earlier term's heartbeat does not confirm a read 
 });
 
 // Rules: 45
-test("ReadIndex: returns the commit index from before the heartbeat round, not after (Diss. §6.4)", () => {
+test("ReadIndex: the read index is the commit index at the time when the read was requested (Diss. §6.4)", () => {
   const server = new ServerUnderTest().lead();
   const requestId = server.core.readIndex();
   server.step((core) => core.propose(command("x")));
@@ -186,7 +186,7 @@ test("ReadIndex: the leader contacts only its fastest quorum to confirm back-to-
   assert.equal(server.receive("n5", echo(server, 2)).readStates.length, 1);
 });
 
-test("ReadIndex: the leader contacts more followers if a read is still unconfirmed after one tick", () => {
+test("ReadIndex: if a read is unconfirmed after one tick, the leader also sends heartbeats to the followers it had skipped", () => {
   const server = afterFirstReads();
   readRecipients(server);
   server.receive("n3", echo(server, 2));
@@ -225,7 +225,7 @@ test("ReadIndex: the leader sends its latest commit index to a follower that for
   );
 });
 
-test("ReadIndex: the first read after an idle tick sends heartbeats to all followers", () => {
+test("ReadIndex: after a tick without reads, the leader sends heartbeats to all followers to confirm the next read", () => {
   const server = afterFirstReads();
   server.tick(1);
   assert.deepEqual(readRecipients(server), ["n2", "n3", "n4", "n5"]);

@@ -72,7 +72,7 @@ test("a server with a damaged log votes normally again once it gets all its lost
   assert.equal(third.persist?.clearsVoteFloor, undefined, "it is forgotten once");
 });
 
-test("a server with a damaged log votes normally again once it stores an entry from a later term", () => {
+test("a server with a damaged log votes normally again once it stores an entry with a higher term than its lost entries", () => {
   const server = damaged();
   server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   assert.equal(server.core.view().voteFloor, null);

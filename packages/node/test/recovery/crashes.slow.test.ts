@@ -93,7 +93,7 @@ for (const size of IS_LONG ? [2, 4] : [2]) {
 }
 
 test(
-  "cancelling a quorum recovery returns a node to its old cluster, despite a crash after every step",
+  "cancelling a quorum recovery returns a node to its old cluster, even if the node crashes after each step",
   { skip: !IS_LONG },
   async (t) => {
     const { nodes, client, steps, options } = await loseHalf(t, 2);

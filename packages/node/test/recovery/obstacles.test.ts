@@ -114,7 +114,7 @@ for (const [step, message] of [
 }
 
 recoveryTest(
-  "quorum recovery fails with 'denied' if a surviving node starts rejecting handshakes",
+  "quorum recovery fails with a 'denied' error if a surviving node rejects a handshake midway through the recovery",
   async ({ apply, target }) => {
     const hello = { ...target.hello };
     const fault = during("verifying", () => (hello.clusterId = "other"));
@@ -163,7 +163,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "quorum recovery: a node refuses a new plan that omits the node or cannot be saved",
+  "quorum recovery: a node refuses a new recovery plan if the node is not listed as a survivor or cannot save the plan",
   async ({ seal, plan, target, host }) => {
     const kept = await seal();
     kept.reseal = () => {
@@ -182,7 +182,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node that has just cancelled a quorum recovery rejects further recovery requests",
+  "a node rejects recovery requests while it shuts down after a cancelled quorum recovery",
   async ({ seal, plan, target, host }) => {
     await seal();
     assert.match(

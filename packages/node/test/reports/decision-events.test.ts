@@ -128,7 +128,7 @@ test("events: in basic Raft election mode, each campaign reports why it started 
   ]);
 });
 
-test("events: a deposed leader does not falsely report that it denied its successor a vote", () => {
+test("events: a leader that ignores its successor's RequestVote does not report a refused vote", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
   scene.receive("n2", requestVote("n2", 2, [1, 1]));
@@ -176,7 +176,7 @@ test("when a follower truncates its log, the emitted event names the leader that
   ]);
 });
 
-test("events: a leadership transfer is reported as successful only if the target starts the next term (Diss. §3.10)", () => {
+test("events: a leadership transfer is reported as successful if the target starts the next election, and as failed otherwise (Diss. §3.10)", () => {
   const endOf = (act: (scene: DecisionFixture) => void) => {
     const scene = leader();
     scene.core.transferLeadership("n2");

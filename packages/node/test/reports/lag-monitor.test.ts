@@ -60,7 +60,7 @@ test("lag: a follower that lacks an uncommitted entry is lagging after ten secon
   assert.deepEqual(times, everyStep(10_100, 11_000));
 });
 
-test("lag: a follower is lagging if it is unresponsive or needs a snapshot, even without writes", () => {
+test("lag: even in an idle cluster, a follower counts as lagging if it is unresponsive or needs a snapshot", () => {
   const silent = (nowMs: number): ProgressSample => ({
     commitIndex: 5,
     matchIndex: 5,

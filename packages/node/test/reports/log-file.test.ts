@@ -85,7 +85,7 @@ test("LogFile: a line truncated by a full disk is not joined to the next line", 
   assert.deepEqual(linesIn(path), ["one", "two"]);
 });
 
-test("LogFile: waits once for a full pipe, then drops lines until the pipe drains", (t) => {
+test("LogFile: when the output pipe is full, the first line is retried, and further lines are dropped without waiting", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   const file = new LogFile({ path, maxBytes: null });
   const { writeSync } = fs;

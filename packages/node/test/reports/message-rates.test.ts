@@ -18,7 +18,7 @@ test("message rates: a peer's rate is the number of messages counted in the last
   assert.deepEqual(ratesOfPeers(), [0, 0, 1]);
 });
 
-test("message rates: when a paused process resumes, messages from before the pause are not counted", () => {
+test("message rates: the per-second rate excludes a message received before a five-second process pause", () => {
   let nowMs = 0;
   const rates = new MessageRates({ nowMs: () => nowMs });
   rates.onMessageReceived("n2");

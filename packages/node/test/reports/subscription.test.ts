@@ -95,7 +95,7 @@ test("Subscription: events from the same event loop turn are sent as one ordered
   assert.deepEqual(batches, [[4, 5], [6]]);
 });
 
-test("Subscription: resumes after the requested event, unless the node has restarted", () => {
+test("Subscription: a returning subscriber gets the events that it missed, unless the node has restarted", () => {
   for (const [bootId, expected] of [
     ["boot", ["StreamState", "StreamEvents"]],
     ["older", ["StreamState"]],

@@ -55,7 +55,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   );
 
   await t.test(
-    "the leader accepts a forwarded put from a user who has only just reached the memory limit",
+    "the leader accepts a forwarded put when the user is at the per-user memory limit but not far above it",
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });

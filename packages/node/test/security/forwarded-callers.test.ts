@@ -119,7 +119,7 @@ async function endsWithMembership(cluster: UsersCluster): Promise<void> {
   assert.equal(await finalReplyCode(node, AS_ADMIN), "permissionDenied");
 }
 
-test("followers: a request is authorized as its original caller, whichever node serves it", async (t: TestContext) => {
+test("followers: whichever node serves a request checks the permissions of the user who sent it", async (t: TestContext) => {
   const cluster = await UsersCluster.start(t, 3, { allowFaults: true });
   await t.test(
     "when a connection logs in as another user, the follower forwards later requests as the new user (security rule 9)",

@@ -118,7 +118,7 @@ test("when several users' writes share a log entry, each write is checked agains
   assert.equal(Buffer.from(encodeCommand(list)).toString("latin1").split("ann").length, 2);
 });
 
-test("lease expiry and the leader's maintenance commands need no user (security rule 7)", () => {
+test("with authentication on, the leader can expire leases and compact history without acting as a user (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   store.apply(ann, SAMPLES.leaseGrant);
@@ -166,7 +166,7 @@ test("enabling authentication ends anonymous sessions, but not sessions owned by
   assert.deepEqual(results, ["put", "sessionExpired"]);
 });
 
-test("a retry never reports an applied write as not applied, even if the user has lost access (security rule 7)", () => {
+test("when a user loses access and then retries an applied write, the reply never says 'not applied' (security rule 7)", () => {
   const revocations: readonly (readonly [AccessChange, string, string])[] = [
     [{ kind: "revokePermission", role: "ann", range: rangeOf("a") }, "put", "unknown"],
     [{ kind: "revokeCertificate", user: "ann", serial: "1" }, "unknown", "unknown"],

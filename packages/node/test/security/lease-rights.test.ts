@@ -51,7 +51,7 @@ test("when a lease has no keys, only its owner and root can renew it, revoke it 
   assert.equal(store.verdict(BOB, REVOKE), "leaseNotFound");
 });
 
-test("only a lease's owner can renew it without WRITE permission on all its keys (security rule 4)", () => {
+test("renewing a lease requires WRITE permission on all its keys, unless the user owns the lease (security rule 4)", () => {
   const store = withLease();
   attach(store, ANN, "shared/1");
   assert.equal(renews(store, BOB), true);
@@ -101,7 +101,7 @@ test("a permission error reveals neither other keys nor whether the requested ke
   }
 });
 
-test("a user's access to a lease with many keys reflects the latest keys and permissions (security rule 4)", () => {
+test("a user's access to a large lease is rechecked when the lease's keys or the user's permissions change (security rule 4)", () => {
   const store = withLease();
   for (let at = 0; at < 40; at++) assert.equal(attach(store, ANN, `shared/${at}`), "txnAnswer");
   for (let round = 0; round < 2; round++) {
@@ -114,7 +114,7 @@ test("a user's access to a lease with many keys reflects the latest keys and per
   assert.equal(attach(store, ANN, "ann/1"), "permissionDenied");
 });
 
-test("leases: a successful permission check is cached for each attached key", () => {
+test("leases: once a key attached to a lease passes a permission check, that key is not checked again", () => {
   const keys = new Set<number>();
   const checks = new LeasePermissionCache(keys);
   let count = 0;
@@ -149,7 +149,7 @@ test("leases: a transaction is refused as 'tooLarge' if it would need permission
   assert.ok(!state.leases.hasMoreKeysThan(120_000));
 });
 
-test("leases: permission checks are cached even while a large write is changing the lease's keys", () => {
+test("leases: while a large write is partly applied, a repeated permission check on a lease's keys uses the cached result", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
   leases.keysBeforePendingWrite = new Map([["1", new Set(Array(100).keys())]]);

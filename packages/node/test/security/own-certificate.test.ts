@@ -94,7 +94,7 @@ test("cluster key: the key is reloaded after a symlink swap, which is how Kubern
   assert.equal(material.facts.signerId, rotated.signer.id);
 });
 
-test("cluster key: an explicit reload applies a new key at once, but ignores a missing file or another cluster's key", async (t) => {
+test("cluster key: reload() switches to a new key at once, but keeps the current key if the file is unusable", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   const material = await files.open();
   fs.rmSync(files.path(KEY));
@@ -140,7 +140,7 @@ test("cluster key: a world-readable key file and a CA that is not yet valid each
   assert.match(warnings.join("\n"), /every user of this machine can read.*\n.*correct the clock/u);
 });
 
-test("cluster key: a node does not start with a file that it cannot use, and says why", async (t) => {
+test("cluster key: a node refuses to start with an unusable key file, and says why", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   files.wallMs = old.signer.expiresAtMs;
   await files.assertRefused(KEY, /expired on/u);

@@ -61,7 +61,7 @@ test("a login fails if the password changes during verification (security rule 8
   assert.equal(await second, "unauthenticated");
 });
 
-test("a login survives unrelated access changes, but ends when the password is reset (security rule 8)", async () => {
+test("a user's login stays valid when the user gains a role, but not when the password is reset (security rule 8)", async () => {
   const { store, change, check } = setUp();
   const login = check("right");
   change({ kind: "grantRole", user: "ann", role: "monitor" });

@@ -32,7 +32,7 @@ test("a user may access a range only if the user's roles together cover all of i
   assert.deepEqual(allowed(), ["a..c", "a..d", "e..", "z.."]);
 });
 
-test("permissions cover a range if and only if they cover every key in it (security rule 3)", () => {
+test("a user may access a key range exactly when the user has permission for every key in the range (security rule 3)", () => {
   const keysUpTo = (length: number): number[][] =>
     length === 0
       ? [[]]

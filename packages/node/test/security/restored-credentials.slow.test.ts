@@ -200,7 +200,7 @@ function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial"
   return certificateCaller(connection, { ...identity, ...facts }, store);
 }
 
-test("restore: an unknown release 0.2 certificate is valid only if issued between backup and restore", () => {
+test("restore: a release 0.2 certificate that the backup does not list is valid only if issued between the backup and the restore", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const isValid = (issuedAtMs: number): boolean => {
     const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
@@ -210,7 +210,7 @@ test("restore: an unknown release 0.2 certificate is valid only if issued betwee
   assert.deepEqual(times.map(isValid), [false, true, false]);
 });
 
-test("restore: a restored user regains access without reconnecting", () => {
+test("restore: an already connected user gains access once the restore brings back the user's account", () => {
   const store = { access: new AccessState() };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
   assert.equal(store.access.rightsOf(caller.principal), null);
@@ -220,7 +220,7 @@ test("restore: a restored user regains access without reconnecting", () => {
   assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
 });
 
-test("restore: a leader that is still catching up replies 'notReady' if a client's certificate postdates the backup", () => {
+test("restore: a certificate issued after the backup gets 'notReady' until the leader has applied an entry of its own term", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const store = { access, refuseAction: () => null };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
@@ -235,7 +235,7 @@ test("restore: a leader that is still catching up replies 'notReady' if a client
   assert.deepEqual(codes, ["notReady", undefined]);
 });
 
-test("restore: revoking a certificate issued after the backup blocks writes through a lagging follower", async (t) => {
+test("restore: once a certificate issued after the backup is revoked, its holder cannot write, even via a lagging follower", async (t) => {
   const cluster = await UsersCluster.start(t, 3, { hasKey: true, allowFaults: true });
   const certificate = recordOfPeriod({ fromMs: 0, untilMs: 2 ** 47 });
   await cluster.change(...addUser("shop"), { kind: "addCertificate", user: "shop", certificate });

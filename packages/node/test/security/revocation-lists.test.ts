@@ -43,7 +43,7 @@ function accepts(
   );
 }
 
-test("revocation: a CRL affects only its own CA's certificates, exactly as in a TLS handshake", async () => {
+test("revocation: the node's own certificate check and the TLS handshake agree on which certificates a CRL revokes", async () => {
   const leaves = [await leafOf(middle, "01"), await leafOf(middle, "02"), await leafOf(root, "03")];
   const issuerOf = (one: CertificateAndKey): CertificateAndKey =>
     one === middle || one === leaves[2] ? root : middle;
@@ -150,7 +150,7 @@ function twinOfMiddle(
 
 const MIDDLE_REVOKED = [await revocationList(root, [middle]), await revocationList(middle, [])];
 
-test("trust: a CA cannot escape revocation through a second certificate that is not currently valid", async () => {
+test("trust: a revoked CA stays untrusted even if it also has an unrevoked certificate that is expired or not yet valid", async () => {
   const leaf = await leafOf(middle, "07");
   for (const twin of [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])]) {
     assert.equal(accepts([leaf], [root, twin, middle], []), true);
@@ -176,7 +176,7 @@ test("trust: a revoked CA does not regain trust by being cross-signed by its own
   assert.equal(accepts([leaf], cas, MIDDLE_REVOKED), false);
 });
 
-test("trust: a connection closes once all of its CA's certificates are revoked or expired", async () => {
+test("trust: when a CA has two certificates of its own, a client stays connected until both are revoked or expired", async () => {
   const [leaf, twin] = [await leafOf(middle, "07"), await twinOfMiddle([-1, 1])];
   const clock = new SimClock();
   const state = { wallMs: TODAY_MS, isOpen: true, reload: (): void => undefined };
@@ -217,7 +217,7 @@ test("trust: a connection closes once all of its CA's certificates are revoked o
   assert.equal(state.isOpen, false);
 });
 
-test("trust: the certificate check agrees with a real TLS handshake on issuers that lack basicConstraints", async () => {
+test("trust: when an issuer lacks basicConstraints, Quorate's certificate check gives the same verdict as a TLS handshake", async () => {
   const roots = ["version1", "keyCertSign", "netscapeCa"] as const;
   for (const insteadOfBasicConstraints of [
     ...roots,

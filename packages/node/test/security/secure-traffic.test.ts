@@ -94,7 +94,7 @@ test("external CA: a new revocation list closes connections with revoked certifi
   assert.equal((await kept.ask({ type: "Status" })).type, "StatusReply");
 });
 
-test("embedding: a node's client can write even if only that node has TLS configured", async (t) => {
+test("embedding: the client of a node with TLS can write to a cluster whose other nodes have no TLS", async (t) => {
   const folder = temporaryFolder(t);
   const ports = await freePorts(3);
   const members = Object.fromEntries(ports.map((port, at) => [`n${at + 1}`, `127.0.0.1:${port}`]));

@@ -94,7 +94,7 @@ test("a put or delete needs WRITE permission, and also READ permission if it is 
   ]);
 });
 
-test("a user cannot read forbidden keys by sending a fake retry (security rule 2)", () => {
+test("a user cannot read a forbidden key by disguising the read as a retry of a permitted read (security rule 2)", () => {
   const session = store.openSession(ann);
   assert.equal(store.apply(ann, txn(readStep("r")), session).kind, "txnAnswer");
   const forged = store.apply(ann, txn(readStep("secret")), session);

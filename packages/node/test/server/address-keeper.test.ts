@@ -58,7 +58,7 @@ test("addresses: the leader switches a member to its advertised address only if 
   assert.deepEqual(proposed, [MOVE]);
 });
 
-test("addresses: the leader keeps a member's new address unless the member restarts at its old one", async () => {
+test("addresses: the leader undoes a member's address change only after that member restarts at its old address", async () => {
   const { keeper, state, proposed, runForAMinute } = leaderWith(
     "future:1",
     (address) => address !== "future:1",

@@ -96,7 +96,7 @@ test("lock: a client that gives up or loses its lease is never told it has the l
   assert.equal(late.succeeded, false, "the holder before it writes nothing any more");
 });
 
-test("lock: a lock is not blocked by other keys under its prefix or by locks with longer names", async (t) => {
+test("lock: the lock 'jobs' is not blocked by ordinary keys under 'jobs/' or by the lock 'jobs/a'", async (t) => {
   const [first, second] = await startClients(t, 2);
   assert.ok(first !== undefined && second !== undefined);
   const lease = await first.grantLease(60_000);

@@ -100,7 +100,7 @@ test("handshakes: a node with an empty log adopts the cluster identity of the fi
   assert.equal(handshakes.hello("n2", false).origin, "ours", "once and for all");
 });
 
-test("handshakes: a node that lost log entries to corruption accepts an unknown peer", async () => {
+test("handshakes: a node with a damaged log accepts an unknown peer, because a lost entry may have added that peer", async () => {
   const { origin: _, ...stranger } = { ...helloOfN2("n2-data", ""), configurationIndex: 9 };
   const answerWith = async (voteFloor: RaftView["voteFloor"]): Promise<string> => {
     const configuration = configurationOf({ voters: ["n1"] });
@@ -162,7 +162,7 @@ test("handshakes: a peer whose cluster history has diverged is refused, but not 
   assert.equal(participation.exclusion, null);
 });
 
-test("handshakes: a node without a quorum shuts down if a peer has a conflicting history and a leader", async () => {
+test("handshakes: when two nodes have conflicting histories, the node without a quorum shuts down if the other has a leader", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: NodeSetup = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = nodeThatKnowsN2({ clock, ...options });
@@ -200,7 +200,7 @@ test("handshakes: a node disconnects a peer when catching up reveals that their 
   assert.deepEqual(forks, [], "only a new hello shows whether n2 still has a leader");
 });
 
-test("handshakes: when a member on an older release is cloned, the clone is refused, even after restarting", async () => {
+test("handshakes: a clone of a member that runs an old release is refused, however often the clone restarts", async () => {
   const { rows, replyTo } = nodeThatKnowsN2();
   for (const bootNumber of [3, 4, 5]) {
     assert.equal(await replyTo({ bootNumber, bootId: `copy-${bootNumber}` }), "wrongIncarnation");
@@ -210,7 +210,7 @@ test("handshakes: when a member on an older release is cloned, the clone is refu
   assert.equal(await replyTo({ bootNumber: 5, bootId: "downgraded" }), "admitted");
 });
 
-test("handshakes: refusing a member's clone does not lock out the real member after a restart", async () => {
+test("handshakes: after a member's clone is refused, the real member can still restart and be admitted", async () => {
   const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
   const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
   const { replyTo } = nodeThatKnowsN2({ inboundOf: () => inbound });

@@ -100,7 +100,7 @@ const add = (id: string, address: string): MembersChange => ({
 });
 
 // Rules: 38
-test("a server that was added while offline is refused if it starts with another cluster's data", async (t) => {
+test("the leader refuses a newly added member that comes online with another cluster's data", async (t) => {
   const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const two = await place.alone("n2", "red");
@@ -216,7 +216,7 @@ test("two new clusters whose nodes are cross-connected by a wrong address never 
 });
 
 // Rules: 38
-test("an added server is refused if its log comes from another cluster that has no unique id yet", async (t) => {
+test("a new member is refused if it holds another cluster's log, even before that cluster has a unique id", async (t) => {
   const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const names = ["n2", "n3", "n4"];
@@ -239,7 +239,7 @@ test("an added server is refused if its log comes from another cluster that has 
 });
 
 // Rules: 38
-test("members that are wiped and bootstrapped again one at a time form a new cluster", async (t) => {
+test("wiping and bootstrapping each member in turn creates a new, working cluster at the same addresses", async (t) => {
   const place = new ServerFolder(t);
   const names = ["n1", "n2", "n3"];
   const ports = await freePorts(3);

@@ -43,7 +43,7 @@ test("cluster identity: the leader generates the cluster's unique id only once a
   );
 });
 
-test("cluster identity: the leader reuses the cluster's unique id even if only one member remembers it", () => {
+test("cluster identity: if any member remembers the cluster's unique id, the leader adopts it instead of creating one", () => {
   const [origin] = mintedWith({
     n2: SUPPORTS_ORIGIN,
     n3: { ...SUPPORTS_ORIGIN, origin: "of old" },

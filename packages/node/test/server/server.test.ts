@@ -416,7 +416,7 @@ test("server: writes in flight when the leader stops are reported with the corre
   for (let tries = 1; !(await stopLeaderUnderWrites(t)); tries += 1) assert.ok(tries < 5);
 });
 
-test("server: a delayed read returns a matching value and version even if the key is overwritten", async (t) => {
+test("server: when a key is overwritten while reads of it are queued, each reply's value and version come from the same write", async (t) => {
   const [server] = await startServers(t, 1);
   const writer = await RawClient.connect(server.listenAddress);
   const put = async (fill: number): Promise<void> => {

@@ -48,7 +48,7 @@ for (const [name, failure] of [
   ["on one key", []],
   ["on a range", [RANGE]],
 ] as const) {
-  test(`a transaction ${name} does not overtake earlier batched puts from the same connection`, async (t) => {
+  test(`when a client sends a put and then a transaction ${name}, batching does not reorder them`, async (t) => {
     const [server] = await startServers(t, 1);
     const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
     const client = await RawClient.connect(server.listenAddress, hello);

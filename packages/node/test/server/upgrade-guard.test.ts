@@ -40,7 +40,7 @@ test("format upgrade: a leader disconnects peers that run older releases before 
   assert.deepEqual(calls, ["peers need 7"]);
 });
 
-test("format upgrade: a node requires the new format from peers while the upgrade entry is in its log", () => {
+test("format upgrade: a node stops requiring its peers to support the new format if the upgrade's log entry is overwritten", () => {
   const earlier = [1, 2, 3, 4].map((index) => ({ ...OTHER, index }));
   const { guard, append } = guarded([...earlier, UPGRADE]);
   append({ ...OTHER, index: 6 });

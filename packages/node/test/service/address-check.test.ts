@@ -71,7 +71,7 @@ test("checkAddress: moving an existing member to an unreachable address requires
   assert.match(checkResult({ isNewMember: true }, NO_ANSWER), /^fine: wait for n2 to be started/u);
 });
 
-test("checkAddress: a cluster without a unique id requires a new node's log to be empty, unless forced", () => {
+test("checkAddress: if the cluster has no unique id, adding a node requires either force or proof that the node's log is empty", () => {
   assert.equal(checkResult({ isNewMember: true }, NO_ANSWER, false, false), "quorumAtRisk");
   assert.match(checkResult({ isNewMember: true }, NO_ANSWER, true, false), /^fine: wait for n2/u);
   const empty = { ...N2, isEmpty: true };

@@ -65,7 +65,7 @@ test("ReadEntries: reports compacted entries as compacted, not as a diverged his
   }
 });
 
-test("ReadEntries detects that the caller's history has diverged from the node's", () => {
+test("ReadEntries reports a fork when the caller's log position does not match the node's history", () => {
   for (const after of [
     { index: 21, term: 3 },
     { term: 3 },
@@ -80,14 +80,14 @@ test("ReadEntries detects that the caller's history has diverged from the node's
   }
 });
 
-test("ReadEntries: a node skips ReadIndex only if the caller has a large backlog of entries to read", () => {
+test("ReadEntries: a node reports a backlog only if the caller is far behind the end of the log", () => {
   assert.equal(read({}, Buffer.alloc(1_500_000)).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
     assert.equal(read(after, Buffer.alloc(1_500_000)).hasBacklog, false, JSON.stringify(after));
   }
 });
 
-test("ReadEntries: the reply size limit applies to transactions at their full, expanded size", () => {
+test("ReadEntries: compactly encoded transactions count toward the reply size limit at their expanded size", () => {
   const [key, value] = [Buffer.alloc(256), Buffer.alloc(0)];
   const transaction =
     expandGuardedWrite({ flags: 323, operand: 0, lease: null, key, value }) ?? assert.fail();

@@ -137,7 +137,7 @@ test("a backup stream that is not read for a minute is aborted, and the old revi
   assert.throws(() => node.read(handle), { message: /not read for 60 s/u });
 });
 
-test("a backup is aborted if the client reads so slowly that too many old revisions must be kept", () => {
+test("a node aborts a slow backup download when the history retained for that backup exceeds its size limit", () => {
   const node = new Node({ historyBytes: 2048 * KIB });
   const handle = node.open();
   node.churn(60);
@@ -198,7 +198,7 @@ test("a backup can be read only on the connection that opened it, and is release
   node.open(false, other);
 });
 
-test("a backup fails when a snapshot replaces the store", () => {
+test("a backup in progress fails if the node installs a snapshot", () => {
   const node = new Node();
   const handle = node.open();
   node.backups.onSnapshotRestored();
@@ -221,7 +221,7 @@ test("a node updates its last-backup time only when a client has saved a complet
   assert.equal(save(false, true, true), 201_000);
 });
 
-test("streaming a backup fails before the end if its content would not be restorable", () => {
+test("a node aborts a backup stream when it detects that the backup could not be restored", () => {
   const node = new Node();
   const { machine } = node.store;
   // A planted bug: the writer leaves out one block.

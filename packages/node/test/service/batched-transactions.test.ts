@@ -191,7 +191,7 @@ test("batched transactions: a transaction's writes are reported by both describe
   assert.equal(describeMissingWrite(bytes("c"), false, driver), null);
 });
 
-test("batched transactions: the encoding matches its golden bytes, and other command kinds are rejected", () => {
+test("batched transactions: a batch encodes to its golden bytes and decodes back unchanged", () => {
   const change = {
     kind: "txn",
     transaction: unconditional(),

@@ -77,7 +77,7 @@ test("ClusterClock: a new leader resumes the clock from the newest timestamp in 
 });
 
 // Rules: 49
-test("ClusterClock: does not run ahead after the last log entries are overwritten", () => {
+test("ClusterClock: overwriting the last log entries does not make the cluster time jump forward", () => {
   for (const lastLogIndex of [9, 10]) {
     const member = new Member();
     member.time.pass(900);
@@ -89,7 +89,7 @@ test("ClusterClock: does not run ahead after the last log entries are overwritte
 });
 
 // Rules: 49
-test("ClusterClock: a new timestamp is at most 10 s behind the last applied timestamp", () => {
+test("ClusterClock: a leader whose clock lags issues timestamps at most 10 s behind the last applied entry's timestamp", () => {
   const member = new Member();
   member.lead();
   member.store.clusterTimeMs = 90_000;
@@ -111,7 +111,7 @@ test("ClusterClock: after an outage, leases get a grace period of twice the outa
   }
 });
 
-test("ClusterClock: a second outage restarts the leases' grace period instead of adding to it", () => {
+test("ClusterClock: the extra time that leases get after an outage does not add up over repeated outages", () => {
   const member = new Member();
   member.lead();
   for (let count = 0; count < 5; count++) {
@@ -123,7 +123,7 @@ test("ClusterClock: a second outage restarts the leases' grace period instead of
   }
 });
 
-test("ClusterClock: an outage does not advance cluster time if no leases exist", () => {
+test("ClusterClock: if the store has no leases, time spent without a leader is not added to the cluster time", () => {
   const member = new Member();
   member.store.leaseCount = 0;
   member.step({ leaderId: null });
@@ -166,7 +166,7 @@ test("ClusterClock: time still advances if the leader stalls repeatedly", () => 
   assert.deepEqual(stamps, [46_000, 46_000, 46_000, 46_750, 47_500]);
 });
 
-test("ClusterClock: does not mistake slow commits for an outage", () => {
+test("ClusterClock: the cluster time advances normally even when each commit takes over a second", () => {
   const member = new Member({ messageDelayMs: 500 });
   const beganMs = member.lead();
   for (let index = 12; index < 22; index++) {

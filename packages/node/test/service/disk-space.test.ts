@@ -31,7 +31,7 @@ function spaceOf(freeMib: number, log = {}) {
   return { leader, node, space, seen, disk };
 }
 
-test("DiskSpace: takes one snapshot to free space as the disk runs low, unless the snapshot would not fit", () => {
+test("DiskSpace: a nearly full disk triggers one snapshot, provided that the snapshot fits on the disk", () => {
   for (const [freeMib, isShort, snapshots] of [
     [40, false, 0],
     [20, false, 1],
@@ -43,7 +43,7 @@ test("DiskSpace: takes one snapshot to free space as the disk runs low, unless t
   }
 });
 
-test("DiskSpace: when disk space is low, deleting a large value helps only after compaction", () => {
+test("DiskSpace: after a large value is deleted, disk space still counts as low until the store is compacted", () => {
   const { leader, space } = spaceOf(16.5);
   const { revision } = leader.do({ kind: "delete", key: bytes("large") });
   leader.clock.pass(1000);
@@ -53,7 +53,7 @@ test("DiskSpace: when disk space is low, deleting a large value helps only after
   assert.equal(space.isLow, false);
 });
 
-test("DiskSpace: a node keeps its reserved space while another program is still filling the disk", () => {
+test("DiskSpace: a node releases its reserved disk space only after another program has stopped filling the disk", () => {
   const { leader, seen, disk } = spaceOf(100);
   for (const freeMib of [15, 10, 5, 0]) {
     disk.freeMib = freeMib;
@@ -85,7 +85,7 @@ test("DiskSpace: an incoming snapshot that does not fit is refused and marks dis
   assert.deepEqual([space.tryReceive(20 * MIB), space.isLow], [true, false]);
 });
 
-test("DiskSpace: a node low on disk space advertises half of its free space as available for new log entries", () => {
+test("DiskSpace: a node low on disk space tells the leader to send only as many entries as fit in half of the free space", () => {
   const { leader, space, disk } = spaceOf(10);
   const entries = [{ index: 1, term: 1, kind: "command", data: new Uint8Array(MIB - 32) }] as const;
   for (const windowMib of [5, 4, 3, 2, 1, 0, 0]) {

@@ -129,7 +129,7 @@ test("lease keep-alive: the leader delays its reply if a pending entry may revok
   assert.deepEqual([leader.commit(), leader.applyAll()], [[], ["3: unauthenticated"]]);
 });
 
-test("lease keep-alive: replying at commit time gives the same result as replying at apply time", () => {
+test("lease keep-alive: the leader's reply is the same whether it is sent before or after the committed renewal is applied", () => {
   const run = (seed: number, isEarly: boolean): { all: string[][]; early: number } => {
     const [random, leader] = [new SeededRandom(`${seed}`), new Leader()];
     const [all, anyLease] = [[] as string[][], (): LeaseId => String(1 + random.below(3))];

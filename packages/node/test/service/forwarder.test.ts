@@ -75,7 +75,7 @@ test("forwarder: a write whose connection breaks has an unknown outcome, and is 
   assert.equal(received.length, 1);
 });
 
-test("forwarder: a write waits for a slow leader until another node becomes leader", async () => {
+test("forwarder: a follower waits for the leader's reply to a forwarded write, and gives up shortly after the leader changes", async () => {
   const { network, cluster, results, forward } = await setUp();
   forward(put());
   await network.run(10_000);

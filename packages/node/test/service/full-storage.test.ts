@@ -168,7 +168,7 @@ test("RequestRouter: during a snapshot, many clients with large writes cannot cr
   assert.equal(passed.at(-1), "light 100");
 });
 
-test("RequestRouter: write throttling during a snapshot exempts followers and disconnected clients", () => {
+test("RequestRouter: during a snapshot, only the leader delays writes, and only while their client stays connected", () => {
   const follower = duringSnapshot("follower");
   follower.put("a", 100_000);
   assert.deepEqual(follower.passed, ["a 100000"]);

@@ -24,7 +24,7 @@ test("Housekeeper: does not upgrade the store format until the cluster has a uni
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
 });
 
-test("Housekeeper: assigns a history id to an upgraded store before the next write", () => {
+test("Housekeeper: after a store format upgrade, the store gets its history id before any write is applied", () => {
   const leader = new Leader();
   leader.do({ kind: "upgrade", level: 3 });
   leader.proposer.propose(
@@ -54,7 +54,7 @@ test("Housekeeper: the leader upgrades an empty store's format even while upgrad
   assert.equal(leader.store.level, 7);
 });
 
-test("Housekeeper: compacts only revisions beyond both the age limit and the revision count limit", () => {
+test("Housekeeper: compaction keeps every revision that is within the age limit or the revision count limit", () => {
   const leader = new Leader();
   for (let at = 0; at < 50; at++) leader.put("a", String(at));
   leader.clock.pass(30_000);
@@ -134,7 +134,7 @@ test("Housekeeper: keeps five minutes of history for the etcd API if the storage
   assert.ok(share > 0.98 && share < 1.02, `${share} of the quota`);
 });
 
-test("Housekeeper: does not compact too much history during a slow snapshot", () => {
+test("Housekeeper: during a slow snapshot, compaction does not shrink the history far below its size limit", () => {
   const leader = new Leader();
   for (let at = 0; at < 200; at++) leader.put("a", "x".repeat(99));
   const snapshot = leader.store.snapshot();
@@ -145,7 +145,7 @@ test("Housekeeper: does not compact too much history during a slow snapshot", ()
   assert.ok(share > 0.85 && share <= 1, `${share} of the limit is left`);
 });
 
-test("Housekeeper: keeps the key history at its size limit while a snapshot is in progress", () => {
+test("Housekeeper: a snapshot in progress does not change how many revisions of key history are kept", () => {
   const leader = new Leader();
   leader.overwrite(200);
   leader.store.snapshot();
@@ -205,7 +205,7 @@ test("Housekeeper: an idle follower frees the memory of compacted revisions once
   assert.equal(member.store.historyBytes, 100, "only what the newest change has replaced");
 });
 
-test("Housekeeper: a leader elected during a snapshot does not compact too much history", () => {
+test("Housekeeper: a node that becomes leader while taking a snapshot keeps as much history as its limits allow", () => {
   const leader = new Leader();
   leader.overwrite(90);
   leader.step("follower");
@@ -230,7 +230,7 @@ test("Housekeeper: expires a lease after its TTL, and writes no entries while th
   assert.equal(leader.results.length, length, "an idle cluster writes nothing");
 });
 
-test("Housekeeper: stops writing timestamps once the last lease is revoked", () => {
+test("Housekeeper: the leader stops appending periodic timestamp entries once the last lease is revoked", () => {
   const leader = new Leader();
   const entriesAfterRevoking = (leaseId: string): number => {
     leader.do({ kind: "leaseRevoke", leaseId });
@@ -416,7 +416,7 @@ test("StoreQuota: deleting a few keys of a full store makes room at once", () =>
   assert.equal(isFull(leader), false);
 });
 
-test("Housekeeper: runs one last consistency check after writes stop, even if hashing is slow", () => {
+test("Housekeeper: the leader checks the final state's hash after writes stop, even if the application's hash() is slow", () => {
   const empty = new Uint8Array(0);
   let hashes = 0;
   const application = {

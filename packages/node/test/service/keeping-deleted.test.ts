@@ -42,7 +42,7 @@ test("a transaction may put a key with ignoreValue as long as no earlier step de
   }
 });
 
-test("log replay: a put with ignoreValue on a just-deleted key gives the same result as in release 0.2", () => {
+test("log replay: a transaction that deletes a key and then puts it with ignoreValue creates an empty value, as in release 0.2", () => {
   const store = storeAt(6);
   store.put("m", "old");
   const result = store.apply({

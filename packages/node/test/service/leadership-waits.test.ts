@@ -27,7 +27,7 @@ test("LeadershipWaits: a wait ends when the node becomes leader, or immediately 
   ]);
 });
 
-test("LeadershipWaits: a wait for leadership uses the requested timeout, up to a fixed maximum", () => {
+test("LeadershipWaits: a request waits for the node to become leader until its timeout, which is capped at a fixed maximum", () => {
   const { clock, waits, told, add } = waiting();
   waits.observe(true);
   waits.observe(false);

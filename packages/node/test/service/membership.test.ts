@@ -97,7 +97,7 @@ const WITH_LEARNER: Configuration = {
 };
 const APPLIED: ChangeOutcome = { kind: "applied", index: 11, term: 2, result: null };
 
-test("member replace: the new member is promoted even if more entries commit after it catches up (Diss. §4.2.1)", async () => {
+test("member replace: a new member that has caught up is promoted, even if it then falls one entry behind (Diss. §4.2.1)", async () => {
   const { state, turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   assert.deepEqual(asked[0]?.target.learners, ["n4"]);
@@ -220,7 +220,7 @@ test("adding a member does not risk the quorum, because it votes only after catc
   assert.deepEqual(asked[0]?.target.staging, ["n4"]);
 });
 
-test("adding an unreachable server requires the force option if the cluster has no unique id yet", async () => {
+test("until the cluster has been assigned its unique id, an unreachable server can be added only with the force option", async () => {
   const { state, asked, outcomes, ask } = setUp();
   const { origin, ...nameless } = MEMBERS;
   assert.ok(origin !== undefined);
@@ -246,7 +246,7 @@ test("giving a member a loopback address requires the force option if other memb
   assert.equal(asked.length, 1);
 });
 
-test("an address update fails with a 'notLeader' error if leadership is lost while the address is probed", async () => {
+test("changing a member's address fails with 'notLeader' if the leader steps down while it checks the new address", async () => {
   const { state, membership, asked, outcomes, ask } = setUp();
   const answered = ask({ kind: "updateAddress", id: "n2", address: "n2.other:7001" });
   state.view = { ...state.view, role: "follower", leaderId: "n3" };

@@ -107,7 +107,7 @@ test("when Raft's timers are slowed down, a follower takes ten times as long to 
   assert.equal(progress.isStuck, true);
 });
 
-test("a follower whose data files were deleted is reported as stuck, even without new commits", () => {
+test("a follower in an idle cluster is reported as stuck once its data files are deleted", () => {
   const { clock, files, sendHeartbeats, progress } = follower();
   sendHeartbeats(200);
   files.lose("raft.db was deleted");
@@ -115,7 +115,7 @@ test("a follower whose data files were deleted is reported as stuck, even withou
   assert.equal(progress.isStuck, true);
 });
 
-test("a follower that applies a backlog slowly is reported as stuck until it has caught up", () => {
+test("a follower counts as stuck when committed entries wait too long to be applied, even if it is making slow progress", () => {
   const { commit, sendEntry, sendHeartbeats, progress } = follower();
   commit(4);
   const states = [1, 2, 3, 4].map(() => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { READ_BUDGET_MS, ReadScheduler } from "../../src/api/native/read-scheduler.ts";
 
-test("ReadScheduler: clients that flood the node get limited time per event loop iteration, and do not starve other clients", () => {
+test("ReadScheduler: a client with one request is served promptly while 30 other clients flood the node", () => {
   let nowMs = 0;
   let soon: (() => void)[] = [];
   const reads = new ReadScheduler({

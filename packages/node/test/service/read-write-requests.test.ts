@@ -206,7 +206,7 @@ const HEARTBEAT: AppendEntries = appendEntries({
   round: 1,
 });
 
-test("reads: a lagging node returns a 'behind' error if it has not heard from a leader", () => {
+test("reads: a node with unapplied committed entries refuses reads as 'behind' until it hears from a leader", () => {
   const node = new Node();
   node.commitIndex = 7;
   node.ageMs = 300;
@@ -217,7 +217,7 @@ test("reads: a lagging node returns a 'behind' error if it has not heard from a 
   assert.equal(codeOf(node.get()[0]), "GetReply");
 });
 
-test("describeMissingWrite: names an unapplied log entry that may affect the key being read", () => {
+test("describeMissingWrite: says which unapplied log entry could change the result of a read", () => {
   const put = (name: number): Uint8Array =>
     encodeCommand({ kind: "put", key: Uint8Array.of(name), value: KEY });
   const log: LogEntry[] = [
@@ -242,7 +242,7 @@ test("describeMissingWrite: names an unapplied log entry that may affect the key
   assert.equal(describeMissingWrite(KEY, true, whole), null, "what it has it tells");
 });
 
-test("ReadFreshness: after a process stall, a follower's state counts as fresh only once a ReadIndex succeeds", () => {
+test("ReadFreshness: after a follower's process stalls, it takes a successful ReadIndex, not just a heartbeat, to prove its data is fresh", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(clock, (done) => asked.push(done));

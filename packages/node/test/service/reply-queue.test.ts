@@ -95,7 +95,7 @@ class Client {
   }
 }
 
-test("ReplyScheduler: reply bytes per event loop iteration are bounded, however many clients wait", () => {
+test("ReplyScheduler: limits the total bytes that it sends to all clients in one event loop iteration", () => {
   const node = new Node();
   const clients = Array.from({ length: 20 }, (_, at) => new Client(node, `c${at}`));
   const sentBytes = (): number => clients.reduce((sum, client) => sum + client.sentBytes, 0);

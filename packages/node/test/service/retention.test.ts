@@ -44,7 +44,7 @@ function massDelete(leader: Leader): number {
   return before;
 }
 
-test("retention: keeps deleted values for the whole retention period, even if they fill 60 % of the quota", () => {
+test("retention: deleted values that fill 60 % of the quota are not compacted before the retention period ends", () => {
   const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   for (let second = 0; second < 620; second += 5) {
@@ -109,7 +109,7 @@ for (const [name, limits, count, keyBytes, valueBytes] of [
   });
 }
 
-test("retention: a restart does not cause early compaction of a revision that deleted many keys", () => {
+test("retention: the history of a large range delete is not compacted just because the node restarts", () => {
   const leader = upgraded({ ...LIMITS, maxBytes: 8 * MIB });
   leader.step("follower");
   for (let txn = 0; txn < 1400; txn++) {
@@ -168,7 +168,7 @@ for (const [name, limits, servesEtcd, mib, cause] of [
   });
 }
 
-test("retention: overwriting every key once does not push the previous values out of history", () => {
+test("retention: after every key is overwritten once, automatic compaction still keeps the previous values", () => {
   for (const valueBytes of [0, 4000, 5500]) {
     const leader = upgraded(LIMITS);
     for (let round = 0; round < 3; round++) write(leader, "a", 100, 4000);
@@ -194,7 +194,7 @@ test("retention: writes fail as 'overloaded' while a snapshot holds too much his
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: history shrinks to a quarter of the quota once the retention period ends", () => {
+test("retention: once old revisions pass the retention period, the leader compacts history to a quarter of the storage quota", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   write(leader, "a", 80, 10_000);
   write(leader, "a", 80, 0);

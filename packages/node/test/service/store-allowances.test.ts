@@ -90,7 +90,7 @@ test("a store at its lease limit refuses new leases until one ends", () => {
   assert.equal(leader.grant("fffff"), null);
 });
 
-test("every session can still send a few writes when the reply cache is full", () => {
+test("when the cache of write replies is full, each session is still allowed a few outstanding writes", () => {
   const leader = new Leader();
   const full = Math.ceil(
     leaseAndReplyLimits(TINY).extraReplies / (WINDOW - GUARANTEED_REPLIES_PER_SESSION),

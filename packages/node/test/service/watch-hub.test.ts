@@ -118,7 +118,7 @@ test("WatchHub: compacted changes are freed once they have been delivered", () =
   assert.equal(watch.store.machine.historyBytes, 0);
 });
 
-test("WatchHub: a deletion at the compaction revision is delivered (etcd #19179)", () => {
+test("WatchHub: a watch that starts at the compaction revision receives that revision's delete event (etcd #19179)", () => {
   const watch = new WatchUnderTest();
   watch.put("k");
   watch.store.delete("k");
@@ -143,7 +143,7 @@ test("WatchHub: a watch from a future revision gets no message before that revis
   assert.deepEqual(revisionsOf(watch.read()), [5, 6]);
 });
 
-test("WatchHub: a watch resumed at a lagging node gets no older changes (etcd #15271)", () => {
+test("WatchHub: when a watch resumes on a lagging node, it skips changes that the client has already seen (etcd #15271)", () => {
   const watch = new WatchUnderTest();
   for (let at = 1; at <= 3; at++) watch.put("k", `${at}`);
   watch.watch({ startRevision: 6 });
@@ -193,7 +193,7 @@ test("WatchHub: a progress notification never overtakes earlier events (etcd #15
   assert.ok(notices > 0);
 });
 
-test("WatchHub: an idle watch survives a snapshot install unless it needs compacted revisions", () => {
+test("WatchHub: installing a snapshot cancels an idle watch only if revisions that the watch has not seen are compacted", () => {
   const watch = new WatchUnderTest();
   watch.watch({ key: bytes("quiet"), rangeEnd: new Uint8Array(0) });
   const leader = storeAt(2);
@@ -298,7 +298,7 @@ for (const startRevision of [0, 1]) {
   });
 }
 
-test("WatchHub: a watcher does not reuse another watcher's message if that would skip a revision", () => {
+test("WatchHub: two watchers do not share an event message if sharing would make one of them miss a revision", () => {
   const watch = new WatchUnderTest();
   const whole = opened(watch, { key: bytes("a"), rangeEnd: bytes("") });
   const torn = opened(watch);

@@ -107,7 +107,7 @@ test("write throttling: expensive writes take turns and do not delay other conne
   assert.ok([...leader.replies.values()].every(({ type }) => type === "TxnReply"));
 });
 
-test("write throttling: each user may have only a few moderately expensive writes in flight at a time", () => {
+test("write throttling: when one user sends 40 expensive writes at once, the leader proposes at most five at a time", () => {
   const leader = new Leader().load();
   for (let at = 0; at < 40; at++) leader.send(`${at}`, `10.0.0.1:${at}`, pastReads(1));
   const rounds = times(12, () => leader.commit().length);
@@ -154,7 +154,7 @@ test("write throttling: if a write in a session is refused as too expensive, a l
   assert.equal(leader.node.store.get(keyAt("p", 0)), null);
 });
 
-test("write throttling: a refused retry reports an unknown outcome if the original write is in the log", () => {
+test("write throttling: when the leader refuses a retry of a write that is already in the log, it reports the outcome as unknown", () => {
   const leader = new Leader();
   const reads = (revision: number): Transaction =>
     nested([...PUT.success, ...times(600, () => read(ALL, { revision }))]);
@@ -173,7 +173,7 @@ test("write throttling: a refused retry reports an unknown outcome if the origin
   );
 });
 
-test("transaction cost limit: a large range delete may have one range comparison, but not 128", () => {
+test("transaction cost limit: a transaction that deletes a large range is within the limit with 1 range comparison, but not with 128", () => {
   const { store } = new Leader().load().node;
   const limitedWork = (compares: number): number => {
     const estimate = store.workEstimate();
@@ -216,7 +216,7 @@ test("max-txn-ops: a refusal suggests raising the setting only if that would hel
   assert.match(messageFor(10_001, 10_000), /split it; no setting allows more than 10000"/u);
 });
 
-test("max-txn-ops: a transaction refused as 'notApplied' never takes effect under another leader", () => {
+test("max-txn-ops: once a leader refuses a transaction as 'notApplied', a leader with a higher limit cannot apply it", () => {
   const strict = new Leader();
   const commitFromLenientLeader = (session: SessionOperation): void => {
     const { node } = strict;
@@ -237,7 +237,7 @@ test("max-txn-ops: a transaction refused as 'notApplied' never takes effect unde
   assert.notEqual(strict.node.store.get(keyAt("l", 0)), null);
 });
 
-test("the estimated cost of common transactions stays far below the cost limit, whatever else the store holds", () => {
+test("common transactions stay well below the limit on estimated work, even in a store with large values and many deleted keys", () => {
   const leader = new Leader().load();
   leader.load(
     times(40, (at) => put(keyAt("v", at), new Uint8Array(MIB))),
@@ -260,7 +260,7 @@ test("the estimated cost of common transactions stays far below the cost limit, 
   assert.ok(workOf(nested(sorts)) > LIMITS.transactionWork.value);
 });
 
-test("write throttling: the leader admits fewer application commands if earlier ones were expensive", () => {
+test("write throttling: the leader proposes fewer application commands at a time after expensive commands than after cheap ones", () => {
   const admittedAfter = (replyBytes: number): number => {
     const { node } = new Leader();
     times(20, () => node.store.applicationCost.measureCommand(() => new Uint8Array(replyBytes)));

@@ -77,7 +77,7 @@ class AfterSnapshot {
   }
 }
 
-test("log compaction: one step deletes 2 MiB of old rows, or 64 KiB on a slow disk", (t) => {
+test("log compaction: old entries are deleted 2 MiB at a time on a fast disk, and 64 KiB at a time on a slow disk", (t) => {
   assert.equal(new AfterSnapshot(t, QUICK_DISK_MS).close().removedRows * ROW_BYTES, 2 ** 21);
   assert.equal(new AfterSnapshot(t, SLOW_DISK_MS).close().removedRows * ROW_BYTES, 2 ** 16);
 });

@@ -72,7 +72,7 @@ test("if a volume is mounted over the open data directory, new snapshots are not
   assert.equal(await hiddenIndex(t, directory), 1);
 });
 
-test("switching to a new snapshot deletes nothing from a volume that was mounted over the data directory", async (t) => {
+test("if a volume is mounted over the data directory, switching to a new snapshot deletes no files on that volume", async (t) => {
   const { directory, storage, volume, lost } = await member(t);
   await makeSnapshot(storage, pointAt(2));
   const assertUnchanged = cover(directory, volume);
@@ -109,7 +109,7 @@ test("a data directory that is moved while open is not re-created", async (t) =>
   assert.equal(fs.existsSync(directory), false);
 });
 
-test("a node awaiting a restore does not modify a volume that is later mounted over its data directory", async (t) => {
+test("if a volume is mounted over the data directory of a node that awaits a restore, the node leaves the volume untouched", async (t) => {
   const [directory, volume] = [join(temporaryFolder(t), "data"), temporaryFolder(t)];
   const blank = (await BlankDirectory.open(bootstrapOptions(directory))) ?? assert.fail();
   const state = { origin: "a", stateHash: "b", index: 1, term: 1 };

@@ -83,7 +83,7 @@ test("openStorage: remembers the original last index and term when it truncates 
   );
 });
 
-test("openStorage: drops a corrupt last entry, and assumes for voting that it was from the current term", async (t) => {
+test("openStorage: drops a corrupt last entry, but makes the node vote as if it still had that entry from the current term", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 8);
   await assertRepaired(directory, [3, 7], { index: 8, term: 4 }, /entry 8 does not match/u);
@@ -220,7 +220,7 @@ test("openStorage: reports a corrupt column name as damaged data, not as an I/O 
   await assert.rejects(open(directory), { code: "damaged" });
 });
 
-test("openStorage: reports damage if the log's only entry has an index that was already compacted", async (t) => {
+test("openStorage: reports damage if the only log entry's index is corrupted to an index that the snapshot covers", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const point = pointAt(64, 2);
@@ -236,7 +236,7 @@ test("openStorage: reports damage if the log's only entry has an index that was 
   await assert.rejects(open(directory), { code: "damaged", message: /last row/u });
 });
 
-test("openStorage: truncates the log before an entry whose kind is corrupt", async (t) => {
+test("openStorage: if a log entry's 'kind' field is corrupt, that entry and all entries after it are dropped", async (t) => {
   const directory = await withLog(t);
   const path = join(directory, "raft.db");
   const text = "commandentry 7 of term 2";

@@ -238,7 +238,7 @@ test("openStorage: exactly one of two concurrent opens gets the lock", async (t)
   await winners[0]?.value.close();
 });
 
-test("openStorage: retries and succeeds once a competing open releases the database", async (t) => {
+test("openStorage: when another connection holds a lock on the database, retries and succeeds once the lock is released", async (t) => {
   const directory = bootstrapped(t);
   const rival = new SqliteDatabase(join(directory, "raft.db"));
   rival.prepare("SELECT * FROM meta").all();
@@ -419,7 +419,7 @@ test("openStorage: migration from format 1 leaves no torn transaction in the wri
   assert.ok(behind.every((byte) => byte === 0));
 });
 
-test("openStorage: does not modify a format 1 directory that it refuses", async (t) => {
+test("openStorage: leaves a data directory in the old format 1 unchanged when it refuses to open the directory", async (t) => {
   const directory = await ofFormat1(t);
   const before = fs.readFileSync(join(directory, "raft.db"));
   await assert.rejects(

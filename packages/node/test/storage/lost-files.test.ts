@@ -62,7 +62,7 @@ test("lost files: log entries survive if the write-ahead log file is deleted and
   assert.equal(reopened.recovered.entries.length, 2);
 });
 
-test("lost files: deleting a partial snapshot discards that snapshot without failing storage", async (t) => {
+test("lost files: storage keeps working if a snapshot's file is deleted while it is being written", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const discards: boolean[] = [];

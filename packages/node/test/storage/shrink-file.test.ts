@@ -59,7 +59,7 @@ test("an obsolete snapshot file is not truncated while a backup has a hard link 
   assert.deepEqual(await shrink(), steps);
 });
 
-test("an obsolete snapshot file is not shrunk in steps when disk space is low", async (t) => {
+test("when disk space is low, the node skips the gradual truncation of an obsolete snapshot file", async (t) => {
   const { handle, shrink, diskBytes } = await createFile(t);
   await handle.truncate(diskBytes);
   assert.deepEqual(await shrink(), []);
@@ -67,7 +67,7 @@ test("an obsolete snapshot file is not shrunk in steps when disk space is low", 
 
 for (const isInterrupted of [false, true]) {
   const when = isInterrupted ? "at once when" : "gradually unless";
-  test(`an obsolete snapshot file's space is freed ${when} the next snapshot begins`, async (t) => {
+  test(`the node frees the disk space of an obsolete snapshot ${when} it starts writing a new snapshot`, async (t) => {
     const { folder, path, handle, steps } = await createFile(t);
     const disk = new SnapshotDisk(folder, (error) => assert.fail(error));
     t.after(() => disk.close());

@@ -87,7 +87,7 @@ test("snapshot files: closing one reader twice does not close the file for anoth
   assert.deepEqual(await new Promise((done) => second?.read(0, Buffer.alloc(100), done)), CONTENT);
 });
 
-test("snapshot files: an aborted writer does not report ENOSPC from its last write", async (t) => {
+test("snapshot files: once a snapshot is aborted, an ENOSPC error from its pending write is ignored", async (t) => {
   const { store, files } = openStore(t);
   const writes = t.mock.method(await fileHandles(), "write", () =>
     Promise.reject(systemError("ENOSPC")),

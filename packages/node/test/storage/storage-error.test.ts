@@ -19,7 +19,7 @@ test("fromSystemError: an EACCES error includes a suggested fix even if the fold
   assert.match(fromSystemError("data/n1", "reading", denied).remedy, /give this user read/u);
 });
 
-test("fromSystemError: a failure to load the SQLite binary mentions glibc 2.34, not the disk", () => {
+test("fromSystemError: when the SQLite binary fails to load, the error mentions glibc 2.34 and does not blame the disk", () => {
   for (const [code, reason, advice] of [
     ["ERR_DLOPEN_FAILED", "libc.so.6: version `GLIBC_2.33' not found", /newer system/u],
     ["ERR_DLOPEN_FAILED", "libstdc++.so.6: version `GLIBCXX_3.4.29' not found", /newer system/u],

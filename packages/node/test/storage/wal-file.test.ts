@@ -226,7 +226,7 @@ test("WalFile: detects damage to a committed transaction whose commit header spa
 });
 
 // Rules: 58
-test("LogDatabase: a torn transaction is erased at startup, so a second power cut is also recoverable", (t) => {
+test("LogDatabase: startup erases a half-written transaction from the WAL, so that the database survives a second power cut", (t) => {
   const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, 60);
@@ -249,7 +249,7 @@ test("LogDatabase: a torn transaction is erased at startup, so a second power cu
 });
 
 // Rules: 58
-test("LogDatabase: opening with the wrong node id does not destroy the evidence of WAL damage (rule 58)", (t) => {
+test("LogDatabase: a damaged WAL is still detected after an attempt to open the database with the wrong node id (rule 58)", (t) => {
   const place = new TestDatabase(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
@@ -291,7 +291,7 @@ test("LogDatabase: a write that ran out of space leaves no frames in the WAL", (
   assert.equal(place.outcome(), `term ${term + 1}`);
 });
 
-test("LogDatabase: a write that ran out of space right after a checkpoint leaves the WAL empty", (t) => {
+test("LogDatabase: if the first write after a checkpoint runs out of disk space, the WAL stays empty", (t) => {
   const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, 10);

@@ -31,7 +31,7 @@ function clientOf(t: TestContext, ...nodes: readonly Daemon[]): QuorateClient {
 }
 
 // Rules: 36
-test("disk rollback: a node whose disk was reverted is refused, and stays refused after its peers stop", async (t) => {
+test("disk rollback: a node whose disk was reverted remembers across a restart that its peers refused it", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const victim = cluster.otherThan(await cluster.leader());
   const client = clientOf(t, ...cluster.ids.map((id) => cluster.node(id)));

@@ -92,7 +92,7 @@ test("startCluster: daemons accept the same options as embedded nodes, and repor
   );
 });
 
-test("startCluster: on Node.js before 24, all daemons (even paused ones) and files are cleaned up if the test process gets SIGKILL", async () => {
+test("startCluster: killing the test process with SIGKILL leaves no daemons or files behind (Node.js older than 24)", async () => {
   const program = `Object.defineProperty(process.versions, "node", { value: "20.0.0" });
     const cluster = await require("quorate/node").startCluster({ size: 1, daemons: true });
     const status = (tries) => cluster.client.status(cluster.endpoints[0]).catch((error) => tries > 0 ? status(tries - 1) : Promise.reject(error));

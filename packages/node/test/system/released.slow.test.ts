@@ -126,7 +126,7 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
 
 // Rules: 38
 test(
-  "a leader running Quorate's first release cannot add an upgraded server from another cluster",
+  "two clusters' data stays separate when a leader on Quorate's first release adds the other cluster's upgraded server",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);
@@ -150,7 +150,7 @@ test(
 );
 
 test(
-  "a leader refuses to add another cluster's server, even if that server runs the first release",
+  "a leader refuses to add a server that runs Quorate's first release and holds another cluster's data",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);

@@ -102,7 +102,7 @@ test("a node's recorded trace is bounded in size, and replaying it detects an al
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
 });
 
-test("a node refuses new downloads of its debug trace when its log is too long", () => {
+test("a node refuses to start sending its debug trace if its Raft log has too many entries to send", () => {
   const options = { nodeId: "n1", bootId: "b", wallMs: () => 0, sentEntriesMax: 2 };
   const traceOf = (entries: number): NodeTrace => {
     const trace = new NodeTrace(options);

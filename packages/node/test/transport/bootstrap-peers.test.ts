@@ -14,7 +14,7 @@ function longNamedPeers(from: number, count: number): Founder[] {
   });
 }
 
-test("BootstrapPeers: the peer list fits in a handshake message, however many peers are known", () => {
+test("BootstrapPeers: the list of known peers never grows too large for a handshake message", () => {
   const self = { id: `self${LONGEST}`.slice(0, 64), incarnation: "i".repeat(64) };
   const acquaintances = new BootstrapPeers(self, () => undefined);
   for (let from = 100; from < 400; from += 10) {
@@ -44,7 +44,7 @@ test("BootstrapPeers: the peer list fits in a handshake message, however many pe
   assert.ok(acquaintances.knownNodes.some(({ id }) => id === self.id));
 });
 
-test("BootstrapPeers: the handshake error points to data loss if a member is wiped during bootstrap", () => {
+test("BootstrapPeers: when a member is wiped during bootstrap, the handshake error says that the member may have lost its data", () => {
   const acquaintances = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const called = (from: string, ...known: Founder[]): string | undefined =>
     acquaintances.check(clientHello({ from, acquaintances: known }))?.remedy;

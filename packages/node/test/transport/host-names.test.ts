@@ -75,7 +75,7 @@ class DnsNetwork extends SimulatedNetwork {
   }
 }
 
-test("DNS: concurrent dials share one lookup, which may outlast the connect timeout", async () => {
+test("DNS: concurrent dials to one host all wait for a single lookup, even if it takes longer than the connect timeout", async () => {
   const scene = new DnsNetwork();
   await scene.serve(A, "n1");
   scene.lookupMs = 5000;

@@ -129,7 +129,7 @@ test("pacing: a peer without fragment support receives whole frames, in order", 
   assert.ok(pair.arrivalMs(1) <= pair.arrivalMs(2));
 });
 
-test("pacing: a receiver with a blocked event loop is not mistaken for a slow link", async () => {
+test("pacing: the sender does not assume a slow link when the delay comes from the receiver's blocked event loop", async () => {
   const pair = new Pair();
   const sender = await pair.connect();
   sender.send(put(1, MB));

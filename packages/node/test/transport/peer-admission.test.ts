@@ -120,7 +120,7 @@ test("admission: a peer is not admitted until its identity is stored durably", a
   await Promise.all(answers);
 });
 
-test("admission: a peer on an old release needs no restart counter to reconnect", async () => {
+test("admission: a peer may reconnect without a restart counter only if it has never sent one", async () => {
   const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
@@ -129,7 +129,7 @@ test("admission: a peer on an old release needs no restart counter to reconnect"
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "d" }), "wrongIncarnation");
 });
 
-test("admission: an unknown node is refused unless it has a newer configuration", async () => {
+test("admission: a node admits an unknown peer only if the peer's membership configuration is newer than its own", async () => {
   const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({ from: "n4" }), "notMember");
   assert.equal(await memory.codeOf({ from: "n4", configurationIndex: null }), "notMember");
@@ -175,7 +175,7 @@ test("admission: once an empty node has joined a cluster, it refuses peers from 
   assert.equal(await again.codeOf(shows("ours")), null);
 });
 
-test("admission: a bootstrapping node refuses a peer that reports a conflicting data directory id", async () => {
+test("admission: a bootstrapping node refuses a peer if the two disagree on any member's data directory id", async () => {
   const memory = new AdmittingNode();
   let news = 0;
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => {
@@ -207,7 +207,7 @@ test("admission: if a node at another address uses a member's name, the error do
   assert.match(await remedyAt("staging:7001"), /^check whether .* another cluster/u);
 });
 
-test("admission: a bootstrapping node suggests `member replace` only if a wiped peer kept its address", async () => {
+test("admission: when a peer is refused for having a new data directory, `member replace` is suggested only if its address is unchanged", async () => {
   const memory = new AdmittingNode();
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const remedyOf = async (incarnation: string, advertiseAddress: string) => {

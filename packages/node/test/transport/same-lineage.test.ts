@@ -74,7 +74,7 @@ test("cluster identity: once a new node has joined a cluster, it refuses peers f
 });
 
 // Rules: 38
-test("only a known member with its original data may connect without the cluster's unique id", () => {
+test("a peer whose handshake lacks the cluster's unique id is accepted only if it is a member with its original data directory", () => {
   assert.equal(codeOf(WITH_ORIGIN, peer("n2")), null);
   assert.equal(codeOf(WITH_ORIGIN, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(WITH_ORIGIN, peer("n4"), true), null);
@@ -82,7 +82,7 @@ test("only a known member with its original data may connect without the cluster
   assert.equal(codeOf(WITH_ORIGIN, peer("n7"), true), "otherHistory", "it is no member");
 });
 
-test("cluster identity: a node refuses a peer on an old release with an error code that the peer knows", () => {
+test("cluster identity: when a node refuses a peer that runs an old release, it uses an error code that the old release understands", () => {
   const old = { capabilities: [] };
   const refusal = checkLineage(WITH_ORIGIN, peer("n2", old), true);
   assert.equal(refusal?.code, "protocolVersion");
@@ -90,7 +90,7 @@ test("cluster identity: a node refuses a peer on an old release with an error co
   assert.equal(codeOf(WITH_ORIGIN, peer("n7", old)), "wrongCluster");
 });
 
-test("a single-voter cluster with no unique id refuses an unknown peer that already has data", () => {
+test("when a single-voter cluster has no unique cluster id, it admits an unknown peer only if the peer has no data", () => {
   assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2", { capabilities: [] })), null);
   assert.equal(
     codeOf(WITHOUT_ORIGIN, peer("n7")),

@@ -184,7 +184,7 @@ test("TcpTransport: an exited peer is promptly reported as down, then as refusin
   assert.equal(n1.transport.contact("n2").connected, false);
 });
 
-test("TcpTransport: a restarted peer is redialed as soon as it connects", async (t) => {
+test("TcpTransport: when a restarted peer connects to a node, the node connects back at once", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   await n2.close();
   await n1.until("n2 gone");
@@ -350,7 +350,7 @@ test("TcpTransport: a peer that advertises an unreachable address is still reach
   await n1.untilAt("n2", port);
 });
 
-test("TcpTransport: reports a peer's unreachable address each time that peer connects", async (t) => {
+test("TcpTransport: each time a peer connects but cannot be dialed back, the transport tells the node which address failed", async (t) => {
   const [port1, nobody] = await freePorts(2);
   const address = `127.0.0.1:${nobody}`;
   const n1 = new TestPeer("n1", [{ id: "n2", address }], { backoffMaxMs: 20 });
@@ -517,7 +517,7 @@ test("TcpTransport: does not mistake a just-healed partition for a wrong peer ad
   caller.close();
 });
 
-test("TcpTransport: does not report a wrong address just because a connected peer goes down", async (t) => {
+test("TcpTransport: when a connected peer goes down, the failed redials are not blamed on a wrong peer address", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   const caller = await n1.calledBy("n2", { bootId: "boot-1", port });
   await n2.close();

@@ -27,7 +27,7 @@ test("full disk checker: catches a leader that accepts a command on a full disk 
   });
 });
 
-test("full disk checker: allows entries appended by a follower, or before the disk filled up (rule 54)", () => {
+test("full disk checker: reports no violation if a follower appends entries, or a leader does so before its disk is full (rule 54)", () => {
   const disk = new FullDiskChecker("n1");
   disk.checkAfterTurn(false, coreWith({}, "noop"));
   disk.checkAfterTurn(true, coreWith({}, "noop", "command"));

@@ -89,7 +89,7 @@ test("SimProcess: a fast clock reports more elapsed time and fires timers sooner
   assert.equal(process.nowMs(), 10);
 });
 
-test("SimProcess: messages that arrive during the poll phase are handled before deferred callbacks", () => {
+test("SimProcess: within one event loop turn, incoming messages are handled before callbacks scheduled with soon()", () => {
   const scheduler = new SimScheduler();
   const ran: string[] = [];
   const process = new SimProcess(

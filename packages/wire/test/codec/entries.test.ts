@@ -156,7 +156,7 @@ function largeEntry(sizeBytes: number, index = 1): LogEntry {
   return { ...ENTRY, index, data };
 }
 
-test("checksumOfEnd: equals zlib's CRC-32 of the tail of an entry's data", () => {
+test("checksumOfEnd: computes the same CRC-32 as zlib for a suffix of a log entry's data", () => {
   const entry = largeEntry(20_000);
   const end = entry.data.subarray(10);
   assert.equal(checksumOfEnd(entry, end), crc32(end));

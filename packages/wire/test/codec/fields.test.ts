@@ -334,7 +334,7 @@ test("events: an event's detail fields must have simple names and scalar values"
   }
 });
 
-test("error texts: the sender truncates a message to the length that the receiver accepts", () => {
+test("error texts: the encoder truncates a long error message to the maximum length that the decoder accepts", () => {
   const long = "é".repeat(600);
   const refused = decodeBody(
     bodyOf({ type: "HelloRefused", code: "wrongNode", message: long, remedy: long }),

@@ -80,7 +80,7 @@ test("conditional write: encoding preserves every field of every compare and ope
   }
 });
 
-test("conditional write: a large key or value disables the compact encoding", () => {
+test("conditional write: the compact wire encoding is not used for a key over 256 bytes or a value over 64 KiB", () => {
   const [key, value] = [new Uint8Array(256), new Uint8Array(65_536)];
   const largest = expand({ key, value, operand: Number.MAX_SAFE_INTEGER, lease: "f".repeat(16) });
   assert.notEqual(toGuardedWrite(largest), null);

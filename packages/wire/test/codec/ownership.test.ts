@@ -41,7 +41,7 @@ test("encodeConfiguration: later calls do not overwrite the bytes returned by an
   assert.deepEqual(held, expected);
 });
 
-test("encodeEntries: the result occupies its whole ArrayBuffer", () => {
+test("encodeEntries: returns a Uint8Array whose underlying ArrayBuffer has no extra bytes", () => {
   const data = Uint8Array.of(1);
   const bytes = encodeEntries([{ index: 1, term: 1, kind: "command", data }]);
   assert.equal(bytes.buffer.byteLength, bytes.byteLength);
@@ -177,7 +177,7 @@ test("encodeFrame: a small frame encoded after a large message does not retain a
   assert.ok(encodeFrame({ type: "Ping", nonce: 1 }).buffer.byteLength <= 128 * 1024);
 });
 
-test("encodeFrameParts: small frames are contiguous in memory and are not overwritten later", () => {
+test("encodeFrameParts: packs small frames next to each other in a buffer, without overwriting earlier frames", () => {
   const parts: { bytes: Uint8Array; start: number; end: number }[] = [];
   for (let nonce = 0; nonce < 30_000; nonce += 1) {
     encodeFrameParts({ type: "Ping", nonce }, (bytes, start, end) =>

@@ -78,7 +78,7 @@ const CASES: readonly (readonly [string, typeof init, SurveyedNode[], RegExp])[]
 ];
 
 for (const [what, decide, nodes, expected] of CASES) {
-  test(`${decide.name}: does not create a cluster with ${what}`, () => {
+  test(`${decide.name}: does not create the cluster if the initial members include ${what}`, () => {
     const step = decide(...nodes);
     assert.ok("code" in step);
     assert.match(`${step.kind} ${step.code}: ${step.why.join()}`, expected);

@@ -235,7 +235,7 @@ test("TLS: a renewed certificate is used for new connections, and open connectio
   await server.firstAccepted().recorder.waitForMessages(1);
 });
 
-test("TLS: disallowed plaintext is refused with an error code that release 0.1 understands", async (t) => {
+test("TLS: a server that requires TLS refuses a plaintext client with an error code that release 0.1 understands", async (t) => {
   let isAllowed = true;
   const server = await secureHost(t, { allowsPlaintext: () => isAllowed });
   const { connection } = await connectTo(t, server.address);
@@ -245,7 +245,7 @@ test("TLS: disallowed plaintext is refused with an error code that release 0.1 u
   assert.deepEqual([error.tlsFailure, error.refusal?.code], ["tlsRequired", "protocolVersion"]);
 });
 
-test("TLS: a dial falls back to a plaintext server only if that is allowed", async (t) => {
+test("TLS: when the server has no TLS, connecting fails unless the caller allows plaintext", async (t) => {
   const server = await startHost(t);
   const error = await failureOf(t, server.address, { security: setupOf(N2) });
   assert.equal(error.tlsFailure, "serverIsPlaintext");
@@ -254,7 +254,7 @@ test("TLS: a dial falls back to a plaintext server only if that is allowed", asy
   assert.equal((await connectTo(t, server.address, { security })).connection.isEncrypted, false);
 });
 
-test("TLS: a fallback to plaintext is abandoned if the server has enabled TLS in the meantime", async (t) => {
+test("TLS: a dialer that falls back to plaintext gives up if the server's handshake says that it now supports TLS", async (t) => {
   const withKey = await secureHost(t, { allowsPlaintext: () => true });
   const { remoteHello } = (await connectTo(t, withKey.address)).connection;
   assert.deepEqual(remoteHello.capabilities, [TLS_CAPABILITY]);

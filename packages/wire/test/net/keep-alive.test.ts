@@ -51,7 +51,7 @@ test("KeepAlive: a peer that never reads times out, but a slow reader does not",
   assert.ok(scene.keepAlive.silentMs < 1000);
 });
 
-test("KeepAlive: a blocked send queue does not time out while the peer keeps reading", () => {
+test("KeepAlive: a connection with a full send queue does not time out as long as the peer keeps reading", () => {
   const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   scene.pass(3000, () => scene.keepAlive.drained());
@@ -73,7 +73,7 @@ test("KeepAlive: a stall of the local process does not count towards the peer's 
   assert.ok(scene.overdueCount > 0);
 });
 
-test("KeepAlive: a Pong delayed by an outage does not update the round-trip time, and triggers a new Ping", () => {
+test("KeepAlive: when an outage delays a Pong, the round-trip time is measured again with a new Ping", () => {
   const scene = new KeepAliveFixture();
   assert.equal(scene.replyAfter(0), 0);
   assert.equal(scene.replyAfter(3000), 0);

@@ -6,7 +6,7 @@ import { looseSocket } from "./loose-socket.ts";
 
 const FRAME = encodeFrame({ type: "Ping", nonce: 1 });
 
-test("FramedSocket: stops batching frames while requests and replies strictly alternate", () => {
+test("FramedSocket: sends a reply without waiting to batch it once many requests have arrived one at a time", () => {
   const { socket, stream } = looseSocket(systemStack);
   const waitingOf = (answers: number): number => {
     stream.emit("data", FRAME);

@@ -67,7 +67,7 @@ test("unauthenticated sockets: a single timeout covers the first byte, the TLS h
   );
 });
 
-test("unauthenticated sockets: the server closes an address's oldest sockets to make room for a member", async (t) => {
+test("unauthenticated sockets: when an address reaches its socket limit, the server closes the oldest sockets so that a member can connect", async (t) => {
   const limits = { totalMax: 100, perAddressMax: 4 };
   const server = await secureHost(t, { limits, isMemberHost }, { connectionsMax: 100 });
   const sockets = await occupy(t, server, 10);
@@ -135,7 +135,7 @@ test("unauthenticated sockets: once a client logs in, it no longer counts toward
   assert.equal(user.connection.isOpen, true);
 });
 
-test("an unauthenticated socket is evicted last if its login is in progress", () => {
+test("at the limit of unauthenticated sockets, idle sockets are closed before sockets that are logging in", () => {
   const time = new ManualTime();
   const sockets = new UnauthenticatedSockets({
     limits: { totalMax: 3, perAddressMax: 2 },

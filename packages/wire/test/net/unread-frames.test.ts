@@ -50,7 +50,7 @@ function framesInArenas(count: number): Uint8Array[] {
 }
 
 for (const count of [10, 100, 20_000]) {
-  test(`FramedSocket: ${count} queued small frames are copied out of their buffers and sent in few writes`, () => {
+  test(`FramedSocket: ${count} small frames queued on a stalled socket are copied and merged into fewer than 50 writes`, () => {
     const { socket, readAll } = stalledSocket();
     const frames = framesInArenas(count);
     const expected = Buffer.concat(frames);

@@ -66,7 +66,7 @@ test("cluster key: adding or replacing a CA in the key file requires the old CA'
   assertRefused(text.replace(rotated.chain, ""), /do not fit/u);
 });
 
-test("cluster key: other PEM files are refused with the reason", async () => {
+test("cluster key: a PEM file that is not a valid cluster key is refused, and the error says why", async () => {
   const user = await pki.issueUserCertificate(first, { name: "shop" });
   const outside = await issueTestCertificate({ name: "outside", isCa: true });
   assertRefused(user.cert + user.ca + user.key, /belongs to none of its CAs/u);

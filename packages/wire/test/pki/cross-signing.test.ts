@@ -44,7 +44,7 @@ for (const [held, key] of Object.entries(keys)) {
     // Nothing connects the key before a rotation with the key after it.
     const isAccepted = [held, trusted].includes("both") || held === trusted;
     const verdict = isAccepted ? "accepts" : "refuses";
-    test(`key rotation: a peer that trusts "${trusted}" ${verdict} certificates issued by "${held}"`, async () => {
+    test(`key rotation: a peer ${verdict} certificates issued with the key "${held}" when it trusts the key "${trusted}"`, async () => {
       const node = await pki.issueNodeCertificate(key, { name: "n1" });
       const user = await pki.issueUserCertificate(key, { name: "shop" });
       const reasons = [

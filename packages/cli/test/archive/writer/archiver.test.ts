@@ -295,7 +295,7 @@ for (const isRolledBack of [false, true]) {
   const result = isRolledBack
     ? "does not hide a rollback of all disks"
     : "is not mistaken for a rollback";
-  test(`archiver: a stale lock file, written by a delayed upload, ${result}`, async () => {
+  test(`archiver: an outdated lock file that reaches the archive late ${result}`, async () => {
     const [world, archiver] = await startArchiver();
     await world.write(6000);
     const delayed = [...world.objects].filter(([name]) => name.includes("/writer/"));

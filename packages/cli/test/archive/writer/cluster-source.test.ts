@@ -44,7 +44,7 @@ test("archiver: when one node has compacted the needed log entries, they are rea
   });
 });
 
-test("archiver: keeps reading from a follower for a while after it fails to find the leader", async (t) => {
+test("archiver: after a failed search for the leader, the next read goes to a follower without a new search", async (t) => {
   let isFirst = true;
   let hasLeader = false;
   const source = await createSource(t, () => {

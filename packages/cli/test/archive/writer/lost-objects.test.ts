@@ -91,7 +91,7 @@ test("archiver: after a restore, keeps the old backups until it has an intact ne
   assert.ok(world.isCurrent, world.story);
 });
 
-test("archiver: on a full disk, a restart with a shorter retention frees space", async () => {
+test("archiver: recovers from a full archive disk when it is restarted with a shorter retention period", async () => {
   const [world, old] = await startArchiver(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;
@@ -102,7 +102,7 @@ test("archiver: on a full disk, a restart with a shorter retention frees space",
   await assertRecovers(world, world.start());
 });
 
-test("archiver: when a required full backup does not fit, expired data is deleted, but the last restorable state is kept", async () => {
+test("archiver: deleting expired data to make room for a full backup keeps the newest archived revision restorable", async () => {
   const [world, old] = await startArchiver(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;
@@ -149,7 +149,7 @@ test("archiver: retakes a full backup whose local file disappears before the upl
   await assertRecovers(world, archiver);
 });
 
-test("archiver: reports high lag if it restarts during a cluster or storage outage", async () => {
+test("archiver: after a restart, reports over a minute of lag if the cluster or the archive storage is unreachable", async () => {
   for (const isClusterUp of [true, false]) {
     const [world, old] = await startArchiver();
     old.isKilled = true;
@@ -163,7 +163,7 @@ test("archiver: reports high lag if it restarts during a cluster or storage outa
   }
 });
 
-test("archiver: stops if another archiver is writing to a newer archive folder of the same cluster", async () => {
+test("archiver: stops when it finds that a second archiver has started a newer folder for the same cluster", async () => {
   const [world, archiver] = await startArchiver(20_000);
   world.objects.set("c/o0.1/writer/0000000000000001", Buffer.of());
   await world.clock.pass(5000);

@@ -102,7 +102,7 @@ test("membership checker: catches a server promoted to voter before it has caugh
   assertViolates("Configuration Safety", () => checkCaughtUp("n1", 5, peerOf({ matchIndex: 4 })));
 });
 
-test("membership checker: finds the log entry that requested a learner's promotion", () => {
+test("membership checker: finds the configuration entry that first marked a learner for promotion", () => {
   const staged = { ...configurationOf({ voters: ["n1"], learners: ["n2"] }), staging: ["n2"] };
   const alone = configurationOf({ voters: ["n1"] });
   const log = [alone, staged, staged].map(encodeConfiguration);

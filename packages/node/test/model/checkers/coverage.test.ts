@@ -45,7 +45,7 @@ for (const mark of [
   });
 }
 
-test("simulation coverage: a rare event is reported as missing only if the sample is large enough", () => {
+test("simulation coverage: reports that a rare event never happened only if the event had enough chances to happen", () => {
   for (const [mark, { of, atLeast }] of Object.entries(RARE_MARKS)) {
     const vacuous = (chances: number): readonly string[] => {
       const happened = of === "seeds" ? EVERYTHING : { ...EVERYTHING, [of]: chances };

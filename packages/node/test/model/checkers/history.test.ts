@@ -149,7 +149,7 @@ test("history checker: catches a client that writes in a session that it knows h
   assertViolates("Exactly Once", () => commit(4, "c", 2000));
 });
 
-test("history checker: expects a put to fail at the exact moment that its lease expires", () => {
+test("history checker: expects a put with a lease to be refused if the lease expires in that same millisecond", () => {
   const options = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
   const success = [{ kind: "put", key, value: key, ...options }] as const;
   const transaction = { compare: [], success, failure: [] };

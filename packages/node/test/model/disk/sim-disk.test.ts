@@ -75,7 +75,7 @@ function switchTo(index: number, keepsLog: boolean): PersistBatch {
   return { sequence: 9, hardState: null, entries: [], snapshot: { point, beforeFirst, keepsLog } };
 }
 
-test("SimDisk: a snapshot replaces either a prefix of the log or the whole log (§7)", () => {
+test("SimDisk: storing a snapshot discards the entries that it covers, or the whole log if requested (§7)", () => {
   const disk = new SimDisk(
     configuration,
     () => {},

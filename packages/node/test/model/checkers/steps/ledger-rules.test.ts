@@ -24,7 +24,7 @@ const VOTE = { type: "RequestVoteReply", term: 2, voteGranted: true } as const;
 const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
-test("reply checker: one vote reply can answer two identical requests (Figure 2)", () => {
+test("reply checker: allows a node to send just one reply to two identical vote requests (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.expect({ ...VOTE, to: "n2", isRequired: true });
@@ -60,7 +60,7 @@ test("reply checker: catches an unexpected, wrong or missing reply (Figure 2)", 
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("reply checker: catches a Raft core that outputs a vote's disk write and its reply in separate steps", () => {
+test("reply checker: fails if the Raft core emits a vote reply in a later step than the vote's disk write", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.outputTaken(outputOf(WRITES));
@@ -69,7 +69,7 @@ test("reply checker: catches a Raft core that outputs a vote's disk write and it
   });
 });
 
-test("reply checker: a follower must not acknowledge truncated entries that it never wrote to disk (Figure 2)", () => {
+test("reply checker: catches a follower that acknowledges entries that were truncated before reaching its disk (Figure 2)", () => {
   const stored = (matchIndex: number) => appendReply({ term: 1, matchIndex });
   const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
@@ -163,7 +163,7 @@ test("read checker: catches a leader that serves a read before a quorum confirms
   }
 });
 
-test("read checker: detects a read that is confirmed by messages from an earlier leader term (Diss. §6.4)", () => {
+test("read checker: catches a re-elected leader that confirms a read using messages from its previous term (Diss. §6.4)", () => {
   const leads = viewOf({ role: "leader", round: 4 });
   const follows = viewOf({ leaderId: "n2" });
   const message = refusal({ success: true, round: 4 });
@@ -186,7 +186,7 @@ test("read checker: detects a read that is confirmed by messages from an earlier
   assertViolates("Rules Of A Step", () => asked.outputTaken(answered));
 });
 
-test("read checker: each duplicate of a ReadIndex request needs its own confirmation (Diss. §6.4)", () => {
+test("read checker: catches a leader that answers a duplicate ReadIndex request without confirming its leadership again (Diss. §6.4)", () => {
   const reads = new ReadRules("n1", new Set());
   const question = { type: "ReadIndex", term: 1, requestId: 1 } as const;
   const message = { type: "ReadIndexReply", term: 1, requestId: 1, readIndex: 7 } as const;
@@ -219,7 +219,7 @@ test("transfer checker: catches a leadership transfer that is not aborted after 
   assertViolates("Rules Of A Step", () => wait(rules, 1));
 });
 
-test("read checker: catches a read that survives a leader change, completes twice or reuses a request id (Diss. §6.4)", () => {
+test("read checker: fails if a read stays pending after a leader change, completes twice or reuses a request id (Diss. §6.4)", () => {
   const used = new Set<number>();
   const reads = new ReadRules("n1", used);
   const followed = viewOf({ leaderId: "n2" });
@@ -239,7 +239,7 @@ test("read checker: catches a read that survives a leader change, completes twic
   assertViolates("Rules Of A Step", () => reads.outputTaken(outputOf({})));
 });
 
-test("transfer checker: detects a removed leader that fails to send TimeoutNow to an active voter (Diss. §4.2.2)", () => {
+test("transfer checker: catches a removed leader that steps down without sending TimeoutNow to a responsive voter (Diss. §4.2.2)", () => {
   const configuration = configurationOf({ voters: ["n2", "n3"] });
   const leads = {
     role: "leader",

@@ -20,7 +20,7 @@ const TIMER_RESET = { leaderId: "n2", electionTicksLeft: 10 };
 const LEADER = { ...LOG, role: "leader", leaderId: "n1", votedFor: "n1", round: 3 } as const;
 const none = (): null => null;
 
-test("replication checker: predicts the AppendEntries reply for a matching log, a short log and a stale term (Figure 2)", () => {
+test("replication checker: computes the reply that a correct follower would send to an AppendEntries request (Figure 2)", () => {
   const answer = { type: "AppendEntriesReply", to: "n2", prevLogIndex: 5, round: 3, term: 1 };
   const agreed = {
     ...answer,
@@ -62,7 +62,7 @@ test("replication checker: predicts the AppendEntries reply for a matching log, 
   );
 });
 
-test("replication checker: expects a conflict hint to stay above the commit index (§5.3)", () => {
+test("replication checker: the conflict index expected in a follower's rejection is above that follower's commit index (§5.3)", () => {
   const terms = [1, 1, 3, 3, 3, 4];
   const termAt = (index: number): number | null => terms[index - 1] ?? null;
   const hint = (commitIndex: number): unknown => {
@@ -192,7 +192,7 @@ test("replication checker: catches a leader that ignores a follower's conflict h
   checkReplyStep(stepOf(before), "n2", late, { world: WORLD, termAt: () => 1 });
 });
 
-test("replication checker: a leader must assume that a crashed peer lost all in-flight messages (§5.3)", () => {
+test("replication checker: catches a leader that does not reset a follower's nextIndex and in-flight count when the follower goes down (§5.3)", () => {
   const peer = peerOf({ state: "replicate", matchIndex: 3, nextIndex: 9, inFlightMessages: 2 });
   const before = { ...LEADER, peers: [peer] };
   const anew = peerOf({ matchIndex: 3, nextIndex: 4, recentlyActive: false });
