@@ -171,7 +171,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
 
   /** Waits until the node has applied everything that is committed now. */
   async waitForCatchUp(node: ChaosNode): Promise<void> {
-    const { commitIndex } = await eventually("a leader", () => this.leaderNow());
+    const { commitIndex } = await eventually("a leader", () => this.currentLeaderStatus());
     await eventually(`${node.id} to catch up to entry ${commitIndex}`, async () => {
       const status = await this.status(node).catch(() => null);
       return status !== null && status.lastApplied >= commitIndex ? true : null;
@@ -208,7 +208,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   ): Promise<NodeStatus> {
     let retryAtMs = 0;
     return eventually(`to ${change.kind} ${change.id}`, async () => {
-      const leader = await this.leaderNow();
+      const leader = await this.currentLeaderStatus();
       if (leader !== null && isMembershipSettled(leader) && isDone(votersOf(leader))) return leader;
       if (performance.now() < retryAtMs) return null;
       // The next status shows whether a failed request took effect.

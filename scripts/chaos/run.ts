@@ -46,7 +46,7 @@ export async function runChaos(run: ChaosRun): Promise<ChaosEvidence> {
   try {
     return await runFaults(run, setup);
   } finally {
-    await setup.cluster.end();
+    await setup.cluster.stopAll();
     keepSmallDisks(setup.cluster);
   }
 }

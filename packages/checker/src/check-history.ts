@@ -117,7 +117,7 @@ class HistoryCheck {
     if (nonEmptyStartVerdict !== null) return nonEmptyStartVerdict;
     const window = {
       opIds: [phantomOpId],
-      culprit: phantomOpId,
+      unplaceableOpId: phantomOpId,
       longestOrder: [],
       isInitialStateUnknown: false,
     };

@@ -141,7 +141,7 @@ export class KeySpace {
     value: ByteSource,
     options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
-    return rejectOnThrow(() => this.#deps.writes.putIf(null, key, value, options));
+    return rejectOnThrow(() => this.#deps.writes.putIfUnchanged(null, key, value, options));
   }
 
   /**
@@ -155,7 +155,7 @@ export class KeySpace {
     since: UnchangedSince,
     options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
-    return rejectOnThrow(() => this.#deps.writes.putIf(since, key, value, options));
+    return rejectOnThrow(() => this.#deps.writes.putIfUnchanged(since, key, value, options));
   }
 
   /** Deletes a key. Does nothing if the key does not exist. */
@@ -302,8 +302,8 @@ export class KeySpace {
   }
 
   /**
-   * Calls `work` while this client holds the lock `name`, and then releases it, even if `work` throws.
-   * Rejects with `leaseNotFound` if the lock was lost before `work` ended.
+   * Calls `work` while this client holds the lock `name`, and then releases it, even if `work`
+   * throws. Rejects with `leaseNotFound` if the lock was lost before `work` ended.
    */
   withLock<Result>(
     name: ByteSource,

@@ -172,12 +172,12 @@ export class QuorateClient extends KeySpace {
     const inFlight = new InFlightCalls(platform.stack);
     const members = new MemberSync(nodes, platform.stack);
     const context = { platform, nodes, search, members, inFlight };
-    const sessions = passedOptions.flag("sessions", true);
+    const usesSessions = passedOptions.flag("sessions", true);
     const isDefaultTimeout = passedOptions.get("timeoutMs") === null;
     const calls: CallRunner = new CallRunner(context, {
       timeoutMs,
       isDefaultTimeout,
-      sessions,
+      usesSessions,
     });
     const leases: LeaseCalls = new LeaseCalls(calls);
     const deps = {
@@ -264,9 +264,9 @@ export class QuorateClient extends KeySpace {
       const fields = member === null ? {} : { member: nodeIdArgument("member", member) };
       if (passedOptions.flag("reconnect", false)) this.#nodes.link(pinnedTo).reconnect();
       const request = callRequest("Status", {
-        verb: "status",
+        operationName: "status",
         fields: () => fields,
-        read: ({ status }) => {
+        extractResult: ({ status }) => {
           if (member === null) this.#nodes.learnFromStatus(pinnedTo, status);
           return status;
         },
@@ -283,9 +283,9 @@ export class QuorateClient extends KeySpace {
     return rejectOnThrow(() => {
       const successor = target === null ? null : nodeIdArgument("target", target);
       const request = callRequest("MoveLeader", {
-        verb: "leadership transfer",
+        operationName: "leadership transfer",
         fields: () => ({ target: successor }),
-        read: ({ leaderId, term }) => ({ leaderId, term }),
+        extractResult: ({ leaderId, term }) => ({ leaderId, term }),
       });
       return this.#call(new PassedOptions(options, REQUEST_OPTIONS), request);
     });
@@ -301,9 +301,9 @@ export class QuorateClient extends KeySpace {
       const passedOptions = new PassedOptions(options, FINISH_UPGRADE_OPTIONS);
       const dryRun = passedOptions.flag("dryRun", false);
       const request = callRequest("FinishUpgrade", {
-        verb: "request to finish the upgrade",
+        operationName: "request to finish the upgrade",
         fields: () => ({ dryRun }),
-        read: ({ previousFormat, format }) => ({ previousFormat, format }),
+        extractResult: ({ previousFormat, format }) => ({ previousFormat, format }),
       });
       return this.#call(passedOptions, request);
     });
@@ -331,9 +331,9 @@ export class QuorateClient extends KeySpace {
         dryRun: passedOptions.flag("dryRun", false),
       };
       const request = callRequest("ChangeMembers", {
-        verb: "membership change",
+        operationName: "membership change",
         fields: () => ({ change: validChange, expectedConfigurationIndex, ...flags }),
-        read: ({ configurationIndex, steps }) => ({ configurationIndex, steps }),
+        extractResult: ({ configurationIndex, steps }) => ({ configurationIndex, steps }),
       });
       const calls = this.#calls;
       const remainingLimits = trackRemainingLimits(
@@ -375,9 +375,9 @@ export class QuorateClient extends KeySpace {
       const faults = faultsArgument(rules);
       const durationMs = faults.length === 0 ? 0 : faultsTtlArgument(ttlMs);
       const request = callRequest("SetFaults", {
-        verb: "fault injection",
+        operationName: "fault injection",
         fields: () => ({ rules: faults, ttlMs: durationMs }),
-        read: (reply) => reply.ttlMs,
+        extractResult: (reply) => reply.ttlMs,
       });
       const passedOptions = new PassedOptions(options, REQUEST_OPTIONS);
       return this.#call(passedOptions, { ...request, pinnedTo });

@@ -10,7 +10,7 @@ function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: 
   const wokenMs: number[] = [];
   return {
     wokenMs,
-    get dueMs() {
+    get wakeAtMs() {
       return timesMs[wokenMs.length] ?? Infinity;
     },
     wake: (nowMs) => void wokenMs.push(nowMs),
@@ -33,7 +33,7 @@ test("client: pending calls share one timer, which fires within 1 ms of each cal
   const [late, early] = [callAt(50, 50 + 1e-9), callAt(20, 60)];
   for (const call of [late, early]) {
     calls.add(call);
-    calls.scheduleWake(call.dueMs, nowMs);
+    calls.scheduleWake(call.wakeAtMs, nowMs);
   }
   for (let wait = waits.shift(); wait !== undefined; wait = waits.shift()) {
     if (wait.isCanceled) continue;

@@ -64,7 +64,7 @@ test("simulator: a restore may discard newer entries, but must not change the en
       await stage.runFor(2000);
     });
   await run();
-  const backup = cluster.backUp();
+  const backup = cluster.stopAndBackUp();
   await run();
   cluster.restore(backup);
   await run();

@@ -9,8 +9,8 @@ const overrides: PlanOverrides = { fabric: "thin", sizes: { nodes: 3 } };
 /** The first seed with 4 Mbit/s and long round trips on these links. */
 function seedOf(shape: string): number {
   for (let seed = 1; ; seed++) {
-    const links = planForSeed(seed, overrides).thinLinks;
-    if (links?.shape === shape && links.bytesPerMs === 500 && links.delayUs === 25_000) return seed;
+    const links = planForSeed(seed, overrides).bandwidthLimits;
+    if (links?.scope === shape && links.bytesPerMs === 500 && links.delayUs === 25_000) return seed;
   }
 }
 

@@ -31,9 +31,9 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
         node.initialCluster = formatInitialCluster(this.nodes);
         node.launch({ flags: ["--bootstrap"] });
       }
-      await this.leader();
+      await this.waitForLeader();
     } catch (error) {
-      await this.end();
+      await this.stopAll();
       throw error;
     }
   }
@@ -108,18 +108,18 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   }
 
   /** The current leader's status, or null if there is no leader. */
-  async leaderNow(): Promise<NodeStatus | null> {
+  async currentLeaderStatus(): Promise<NodeStatus | null> {
     return findLeader(await this.statuses());
   }
 
   /** Waits until a running node leads. */
-  async leader(): Promise<Node> {
-    const { nodeId } = await this.eventually("a leader", () => this.leaderNow());
+  async waitForLeader(): Promise<Node> {
+    const { nodeId } = await this.eventually("a leader", () => this.currentLeaderStatus());
     return this.node(nodeId);
   }
 
   /** Waits until all nodes are up and have applied the leader's whole log. */
-  converged(): Promise<NodeStatus[]> {
+  waitForConvergence(): Promise<NodeStatus[]> {
     return this.eventually("all nodes to agree", async () => {
       const statuses = await this.statuses();
       const leaderLastIndex = findLeader(statuses)?.lastLogIndex;
@@ -129,7 +129,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   }
 
   /** Ends every process that still runs. */
-  async end(): Promise<void> {
+  async stopAll(): Promise<void> {
     await this.#client?.close();
     await Promise.all(this.nodes.map((node) => node.terminate()));
   }

@@ -134,7 +134,7 @@ export class Daemon extends ChildDaemon {
   }
 
   /** Waits until the daemon logs that it is ready. */
-  async ready(): Promise<void> {
+  async waitUntilReady(): Promise<void> {
     await this.waitForLog(({ msg }) => msg === "ready");
   }
 

@@ -35,7 +35,7 @@ export class Daemons extends DaemonCluster {
     // removed.
     test.after(async () => {
       if (!test.passed) for (const node of cluster?.nodes ?? []) test.diagnostic(node.outputTail);
-      await cluster?.end();
+      await cluster?.stopAll();
     });
     cluster = new Daemons(temporaryFolder(test), options);
     await cluster.bootstrap(options.size ?? 1);

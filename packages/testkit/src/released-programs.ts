@@ -41,9 +41,9 @@ export interface ReleasedPrograms {
   /** The command-line tool. */
   readonly quorate: string;
   /** The module of the client library, to be imported. */
-  readonly client: string;
+  readonly clientModule: string;
   /** The module behind `quorate/node`, to be imported. Null for 787ceaa, which has none. */
-  readonly embedding: string | null;
+  readonly embeddingModule: string | null;
 }
 
 /**
@@ -65,10 +65,10 @@ export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms
   return {
     quorated: join(folder, "packages/node/bin/quorated.js"),
     quorate: join(folder, "packages/cli/bin/quorate.js"),
-    client: existsSync(clientInWirePackage)
+    clientModule: existsSync(clientInWirePackage)
       ? clientInWirePackage
       : join(folder, "packages/client/dist/lib.js"),
-    embedding: existsSync(embedding) ? embedding : null,
+    embeddingModule: existsSync(embedding) ? embedding : null,
   };
 }
 
@@ -90,8 +90,8 @@ export function testWithRelease(
  * Imports the client library of an old release. The result has the type of the current library, so
  * take care to call only methods that existed in that release.
  */
-export async function releasedLibrary({ client }: ReleasedPrograms): Promise<typeof Library> {
-  return (await import(client)) as typeof Library;
+export async function releasedLibrary({ clientModule }: ReleasedPrograms): Promise<typeof Library> {
+  return (await import(clientModule)) as typeof Library;
 }
 
 function hasCommit(commit: string): boolean {

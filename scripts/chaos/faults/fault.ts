@@ -90,7 +90,7 @@ export function pickNode({ cluster, random }: FaultContext): ChaosNode | null {
 
 /** The leader if it can fail without costing the cluster its majority, or null. */
 export async function pickLeader({ cluster }: FaultContext): Promise<ChaosNode | null> {
-  const leader = await cluster.leaderNow();
+  const leader = await cluster.currentLeaderStatus();
   const node = cluster.unclaimedNodes().find(({ id }) => id === leader?.nodeId) ?? null;
   return cluster.faultBudget === 0 ? null : node;
 }

@@ -44,7 +44,7 @@ async function partition(context: FaultContext, shape: PartitionShape): Promise<
   const { cluster, random } = context;
   const ids = cluster.nodes.map(({ id }) => id);
   if (ids.length < NODES_MIN || cluster.impairedLinks > 0) return POSTPONED;
-  const leader = await cluster.leaderNow();
+  const leader = await cluster.currentLeaderStatus();
   const isReset = random.chance(0.3) && cluster.network.impossible("reset") === null;
   // Every partition shape cuts some links of the node passed as `leader`. Sometimes pass a random
   // node instead of the real leader.

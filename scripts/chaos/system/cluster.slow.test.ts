@@ -28,7 +28,7 @@ function start(directory: string, network: ChaosNetwork): Promise<ChaosCluster> 
 function makeFolder(t: TestContext, clusters: readonly ChaosCluster[]): string {
   const folder = mkdtempSync(join(tmpdir(), "quorate-chaos-cluster-"));
   t.after(async () => {
-    for (const cluster of clusters) await cluster.end();
+    for (const cluster of clusters) await cluster.stopAll();
     rmSync(folder, { recursive: true, force: true });
   });
   return folder;

@@ -90,7 +90,7 @@ function applyFilter(input: Uint8Array, size: () => number): Uint8Array {
 export async function tokensTarget(): Promise<Target> {
   const key = await createClusterKey("fuzz");
   const issued = await issueNodeCertificate(key, { name: "n1" });
-  const claims = { user: "alice", version: 7, origin: "o1", expiresAtMs: 2 ** 48 };
+  const claims = { user: "alice", passwordVersion: 7, origin: "o1", expiresAtMs: 2 ** 48 };
   const tokenWith = (cert: string): string => signToken(claims, { ...issued, ca: [], cert });
   return {
     name: "etcd-tokens",

@@ -149,7 +149,7 @@ function checkStream(
 function readMessages(body: Uint8Array, framing: Framing, size: () => number): Buffer[] {
   const messages: Buffer[] = [];
   for (let at = 0; messages.length < MESSAGES_MAX;) {
-    framing.expectedBytes();
+    framing.nextMessageMaxBytes();
     const message = framing.next() ?? (at < body.length ? null : framing.finish());
     if (message instanceof Promise) {
       // Another thread inflates it.
@@ -162,7 +162,7 @@ function readMessages(body: Uint8Array, framing: Framing, size: () => number): B
       );
       messages.push(message);
     } else if (at < body.length) {
-      framing.retain();
+      framing.copyBorrowedBytes();
       const chunk = Buffer.from(body.subarray(at, at + size()));
       at += chunk.length;
       framing.push(chunk);

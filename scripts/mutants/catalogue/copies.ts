@@ -38,7 +38,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "peer-forgets-refusal",
     file: CHECK,
-    find: "readRefusedCopy(node.directory, id)?.acknowledged ?? null",
+    find: "readRefusedCopy(node.directory, id)?.acknowledgedAtRefusal ?? null",
     replace: "null",
   },
   {

@@ -6,7 +6,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 1,
     name: "vote-without-looking-at-the-log",
     file: "packages/node/src/raft/request-vote.ts",
-    find: "state.log.isUpToDate(candidateLastEntry)",
+    find: "state.log.isOtherUpToDate(candidateLastEntry)",
     replace: "true",
   },
   {

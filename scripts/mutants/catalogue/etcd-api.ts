@@ -43,14 +43,14 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
     ...VIEWS,
     name: "compaction-frees-what-a-reply-has-pinned",
     file: "packages/node/src/kv/mvcc/version-store.ts",
-    find: "this.pins.drop(version);",
+    find: "this.pins.freeWhenUnpinned(version);",
     replace: "this.#releaseMemory(version);",
   },
   {
     ...VIEWS,
     name: "compaction-does-not-wait-for-a-scan",
     file: "packages/node/src/kv/mvcc/version-store.ts",
-    find: "this.pins.sweepLimit()",
+    find: "this.pins.sweepLimitRevision()",
     replace: "this.#compactRevision",
   },
   {

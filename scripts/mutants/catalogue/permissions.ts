@@ -89,7 +89,7 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "watch-outlives-its-permission",
     file: "packages/node/src/api/native/client-watches.ts",
-    find: "const refusal = watch.recheck() ?? laggingMemberRefusal;",
+    find: "const refusal = watch.recheckPermission() ?? laggingMemberRefusal;",
     replace: "const refusal = laggingMemberRefusal;",
   },
 ];

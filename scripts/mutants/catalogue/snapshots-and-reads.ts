@@ -97,7 +97,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 52,
     name: "client-forgets-what-it-saw",
     file: "packages/client/src/connection/client-calls.ts",
-    find: "if (revision > lineage.revision) lineage.revision = revision;",
+    find: "if (revision > lineage.highestSeenRevision) lineage.highestSeenRevision = revision;",
     replace: "",
   },
   {

@@ -52,7 +52,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/kv-state-machine.ts",
     find: "state.sessions.expire(state.clusterTimeMs);",
     replace:
-      "for (const { id } of state.leases.expiredAt(state.clusterTimeMs)) state.endLease(id);",
+      "for (const { id } of state.leases.leasesExpiredAt(state.clusterTimeMs)) state.endLease(id);",
     test: LEASES,
   },
   {

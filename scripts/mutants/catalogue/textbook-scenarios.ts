@@ -153,7 +153,7 @@ const EXTRA_EDITS: readonly SourceEdit[] = [
   {
     name: "watches-hear-nothing",
     file: "packages/node/src/server/node-assembly.ts",
-    find: "if (this.watches.onApplied()) this.#replyScheduler.schedule();",
+    find: "if (this.watches.onApplied()) this.#replyScheduler.scheduleRound();",
     replace: "",
   },
   {

@@ -14,7 +14,7 @@ export function checkPositionOrder(compiled: CompiledHistory): Violation | null 
   const opIds: number[] = [];
   const { table } = compiled;
   for (let opId = 0; opId < table.operationCount; opId++) {
-    if ((table.position[opId] ?? -1) !== -1) opIds.push(opId);
+    if ((table.logPosition[opId] ?? -1) !== -1) opIds.push(opId);
   }
   return checkRealTimeOrder(compiled, opIds, {
     positionOf: logPosition(table),
@@ -105,7 +105,7 @@ function positionOrRevision(
   opId: number,
   positionLabel: string,
 ): number {
-  if (positionLabel === "log position") return table.position[opId] ?? 0;
+  if (positionLabel === "log position") return table.logPosition[opId] ?? 0;
   const operation = operations[table.historyIndex[opId] ?? -1];
   const result = operation?.outcome === "ok" ? operation.result : {};
   return "revision" in result ? (result.revision ?? 0) : 0;

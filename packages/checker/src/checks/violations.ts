@@ -58,12 +58,12 @@ export function windowViolation(
   window: Window,
   tier: Tier,
 ): Violation {
-  const { opIds, culprit } = window;
+  const { opIds, unplaceableOpId } = window;
   return createViolation(compiled, {
     tier,
     problem: "notLinearizable",
     opIds,
-    culprit,
+    culprit: unplaceableOpId,
     explanation: explainWindow(compiled, partition, window),
   });
 }
@@ -109,12 +109,12 @@ function describeOpById({ operations, table }: CompiledHistory, opId: number): s
 
 function explainWindow(compiled: CompiledHistory, partition: Partition, window: Window): string {
   const { operations, table } = compiled;
-  const { culprit, opIds, longestOrder } = window;
-  const operation = operations[table.historyIndex[culprit] ?? -1];
+  const { unplaceableOpId, opIds, longestOrder } = window;
+  const operation = operations[table.historyIndex[unplaceableOpId] ?? -1];
   const clientName = operation?.client ?? "";
-  const culpritText = describeOpById(compiled, culprit);
+  const culpritText = describeOpById(compiled, unplaceableOpId);
   if (opIds.length === 1) {
-    return `${clientName}'s ${culpritText} is impossible on its own: ${explainSingleOperation(compiled, partition, culprit)}.`;
+    return `${clientName}'s ${culpritText} is impossible on its own: ${explainSingleOperation(compiled, partition, unplaceableOpId)}.`;
   }
   const inWindow = longestOrder.filter((opId) => opIds.includes(opId));
   const orderedOpTexts = inWindow.map((opId) => describeOpById(compiled, opId));
@@ -150,7 +150,7 @@ function describeFinalState(
   for (const opId of window.longestOrder) {
     if (!table.apply(opId, values, revisions, firstKeyIndex)) return "";
   }
-  const keyIndexes = [...new Set(keyIndexesOf(compiled, window.culprit))].slice(0, 3);
+  const keyIndexes = [...new Set(keyIndexesOf(compiled, window.unplaceableOpId))].slice(0, 3);
   const descriptions = keyIndexes.flatMap((keyIndex) => {
     const value = values[keyIndex - firstKeyIndex] ?? UNKNOWN_VALUE;
     if (value === UNKNOWN_VALUE) return [];

@@ -64,7 +64,7 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
   const revisionsByPosition = new Map<number, Set<number>>();
   if (table.operationCount > 2 ** 23) return null;
   for (let opId = 0; opId < table.operationCount; opId++) {
-    const position = table.position[opId] ?? -1;
+    const position = table.logPosition[opId] ?? -1;
     if (position === -1 || table.readOnly[opId] === 1) continue;
     const otherWriter = writerByPosition.get(position);
     writerByPosition.set(position, opId);

@@ -71,8 +71,8 @@ export function orderByPosition(
 function isMisorderedTie(table: OperationTable, first: number, second: number): boolean {
   const areBothWrites = table.readOnly[first] === 0 && table.readOnly[second] === 0;
   const [firstPosition, secondPosition] = [
-    table.position[first] ?? -1,
-    table.position[second] ?? -1,
+    table.logPosition[first] ?? -1,
+    table.logPosition[second] ?? -1,
   ];
   const isShared = firstPosition === secondPosition && firstPosition !== -1;
   return areBothWrites && isShared && (table.revision[first] ?? 0) > (table.revision[second] ?? 0);
@@ -121,5 +121,5 @@ export function revisionPosition(table: OperationTable): PositionOf {
 
 /** Uses an operation's position in the log. */
 export function logPosition(table: OperationTable): PositionOf {
-  return (opId) => table.position[opId] ?? -1;
+  return (opId) => table.logPosition[opId] ?? -1;
 }

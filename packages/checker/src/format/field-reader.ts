@@ -86,7 +86,7 @@ export class FieldReader {
   }
 
   /** Reads a non-negative integer, such as a revision, a log position or a limit. */
-  count(value: unknown, field: string): number {
+  nonNegativeInteger(value: unknown, field: string): number {
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value + 0;
     this.fail(field, "must be an integer from 0 to 2^53 - 1");
   }

@@ -65,5 +65,5 @@ function readInitialEntry(reader: FieldReader, value: unknown, path: string): In
   const key = reader.bytes(entry["key"], `${path}.key`);
   const pair = { key, value: reader.bytes(entry["value"], `${path}.value`) };
   if (entry["revision"] === undefined) return pair;
-  return { ...pair, revision: reader.count(entry["revision"], `${path}.revision`) };
+  return { ...pair, revision: reader.nonNegativeInteger(entry["revision"], `${path}.revision`) };
 }

@@ -36,7 +36,7 @@ export function readOperation(reader: FieldReader, fields: Fields): Operation {
   const operation = { client, call, return: returnTime, op, outcome, result };
   const { index } = fields as { readonly index?: unknown };
   if (index === undefined) return operation as Operation;
-  return { ...operation, index: reader.count(index, "index") } as Operation;
+  return { ...operation, index: reader.nonNegativeInteger(index, "index") } as Operation;
 }
 
 function readOptionalReturn(reader: FieldReader, fields: Fields): { readonly return?: number } {
@@ -76,7 +76,7 @@ function readBody(reader: FieldReader, value: unknown): HistoryOperationBody {
         kind,
         from: reader.bytes(op["from"], "op.from"),
         to: reader.bytesOrNull(op["to"] ?? null, "op.to"),
-        fromRevision: reader.count(op["fromRevision"], "op.fromRevision"),
+        fromRevision: reader.nonNegativeInteger(op["fromRevision"], "op.fromRevision"),
       };
     default:
       return reader.fail("op.kind", "must be get, put, delete, cas, txn, range or watch");
@@ -85,7 +85,9 @@ function readBody(reader: FieldReader, value: unknown): HistoryOperationBody {
 
 function readIfRevision(reader: FieldReader, op: Fields): { readonly ifRevision?: number } {
   const value = op["ifRevision"];
-  return value === undefined ? {} : { ifRevision: reader.count(value, "op.ifRevision") };
+  return value === undefined
+    ? {}
+    : { ifRevision: reader.nonNegativeInteger(value, "op.ifRevision") };
 }
 
 function readPut(reader: FieldReader, op: Fields): HistoryOperationBody {
@@ -108,7 +110,7 @@ function readRange(reader: FieldReader, op: Fields): HistoryOperationBody {
     to: reader.bytesOrNull(op["to"] ?? null, "op.to"),
   } as const;
   if (op["limit"] === undefined) return range;
-  const limit = reader.count(op["limit"], "op.limit");
+  const limit = reader.nonNegativeInteger(op["limit"], "op.limit");
   if (limit === 0) reader.fail("op.limit", "must be at least 1");
   return { ...range, limit };
 }
@@ -136,7 +138,7 @@ function readCompare(reader: FieldReader, value: unknown, field: string): Compar
     return { key, value: reader.bytesOrNull(compare["value"], `${field}.value`) };
   }
   reader.allowOnly(compare, ["key", "revision"], field);
-  return { key, revision: reader.count(compare["revision"], `${field}.revision`) };
+  return { key, revision: reader.nonNegativeInteger(compare["revision"], `${field}.revision`) };
 }
 
 function readStep(reader: FieldReader, value: unknown, field: string): TransactionStep {
@@ -185,7 +187,9 @@ function readRevision(
   path = "result",
 ): { readonly revision?: number } {
   const value = fields["revision"];
-  return value === undefined ? {} : { revision: reader.count(value, `${path}.revision`) };
+  return value === undefined
+    ? {}
+    : { revision: reader.nonNegativeInteger(value, `${path}.revision`) };
 }
 
 function readGetAnswer(reader: FieldReader, result: Fields, path: string): GetAnswer {
@@ -242,14 +246,17 @@ function readWatchAnswer(reader: FieldReader, result: Fields): object {
     .map((event, at) => readEvent(reader, event, `result.events[${at}]`));
   const throughRevision = result["throughRevision"];
   if (throughRevision === undefined) return { events };
-  return { events, throughRevision: reader.count(throughRevision, "result.throughRevision") };
+  return {
+    events,
+    throughRevision: reader.nonNegativeInteger(throughRevision, "result.throughRevision"),
+  };
 }
 
 function readEvent(reader: FieldReader, value: unknown, path: string): WatchEvent {
   const event = reader.object(value, path);
   const { kind } = event as { readonly kind?: unknown };
   const key = reader.bytes(event["key"], `${path}.key`);
-  const revision = reader.count(event["revision"], `${path}.revision`);
+  const revision = reader.nonNegativeInteger(event["revision"], `${path}.revision`);
   if (kind === "put") {
     reader.allowOnly(event, ["kind", "key", "value", "revision"], path);
     return { kind, key, revision, value: reader.bytes(event["value"], `${path}.value`) };

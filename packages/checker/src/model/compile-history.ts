@@ -29,9 +29,9 @@ export function compileHistory({ header, operations }: History): CompiledHistory
   for (const { key } of initial) groups.addKey(key);
   for (const operation of operations) if (needsOrdering(operation)) groups.add(operation);
   groups.assignKeyIndexes();
-  const rankOf = rankRevisions(operations, initial);
+  const revisionRank = rankRevisions(operations, initial);
   const table = new OperationTable();
-  const builder = new TableBuilder(table, groups, rankOf);
+  const builder = new TableBuilder(table, groups, revisionRank);
   const initialValues = new Int32Array(groups.keys.length).fill(ABSENT);
   const initialRevisions = new Int32Array(groups.keys.length).fill(unknownRevisionAbove(0));
   const initialByKeyIndex = new Map(initial.map((entry) => [groups.keyIndexOf(entry.key), entry]));
@@ -50,7 +50,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
       const entry = initialByKeyIndex.get(keyIndex);
       if (entry === undefined) continue;
       initialValues[keyIndex] = builder.internValue(keyIndex, entry.value);
-      if (entry.revision !== undefined) initialRevisions[keyIndex] = rankOf(entry.revision);
+      if (entry.revision !== undefined) initialRevisions[keyIndex] = revisionRank(entry.revision);
     }
     for (const historyIndex of historyIndexes) {
       const operation = operations[historyIndex];
@@ -73,7 +73,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
     valueCount: builder.distinctValueCount,
     indexesByCallTime,
     counts: countOperations(operations, groups, partitions),
-    rankOf,
+    revisionRank,
   };
   for (const partition of partitions) boundIndeterminateWrites(compiled, partition);
   return compiled;

@@ -35,5 +35,5 @@ export interface CompiledHistory {
   readonly indexesByCallTime: readonly number[];
   readonly counts: HistoryCounts;
   /** Maps a revision to the 32-bit number that represents it in the table, preserving order. */
-  rankOf(revision: number): number;
+  revisionRank(revision: number): number;
 }

@@ -60,7 +60,7 @@ export class OperationTable {
   /** 1 if the operation never changes the state. */
   readOnly: Uint8Array = new Uint8Array(1024);
   /** The log position, or -1 if there is none. */
-  position: Float64Array = new Float64Array(1024);
+  logPosition: Float64Array = new Float64Array(1024);
   /**
    * The revision that a write produced or a read observed, or -1 if there is none. If the history's
    * revisions exceed 32 bits, they are replaced by small numbers in the same order.
@@ -95,7 +95,7 @@ export class OperationTable {
     this.endTime[opId] = endTime;
     this.required[opId] = endTime === Infinity ? 0 : 1;
     this.readOnly[opId] = 1;
-    this.position[opId] = -1;
+    this.logPosition[opId] = -1;
     this.revision[opId] = NO_REVISION;
     this.rangeFrom[opId] = -1;
     this.rangeTo[opId] = -1;
@@ -235,7 +235,7 @@ export class OperationTable {
     this.endTime = copyInto(this.endTime, new Float64Array(size));
     this.required = copyInto(this.required, new Uint8Array(size));
     this.readOnly = copyInto(this.readOnly, new Uint8Array(size));
-    this.position = copyInto(this.position, new Float64Array(size));
+    this.logPosition = copyInto(this.logPosition, new Float64Array(size));
     this.revision = copyInto(this.revision, new Int32Array(size));
     this.firstAccess = copyInto(this.firstAccess, new Int32Array(size + 1));
     this.rangeFrom = copyInto(this.rangeFrom, new Int32Array(size));

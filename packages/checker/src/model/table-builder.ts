@@ -80,7 +80,7 @@ export class TableBuilder {
     }
     const opId = this.#table.addOperation(historyIndex, operation.call, end);
     if (operation.outcome === "ok" && operation.index !== undefined) {
-      this.#table.position[opId] = operation.index;
+      this.#table.logPosition[opId] = operation.index;
     }
     const result = operation.outcome === "ok" ? operation.result : null;
     switch (op.kind) {

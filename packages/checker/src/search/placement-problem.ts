@@ -204,9 +204,9 @@ function buildEvents(table: OperationTable, opIds: Int32Array, required: Uint8Ar
 }
 
 /**
- * Counts, for each value of a partition, how many operations not yet placed must read it, and how
- * many may write it. The search uses this to avoid dead ends: it does not overwrite a value that
- * must still be read, unless a remaining operation can write that value again.
+ * Keeps two counts for each value of a partition: the unplaced operations that must read the value,
+ * and those that may write it. The search uses the counts to avoid dead ends. It does not overwrite
+ * a value that must still be read, unless an unplaced operation can write that value again.
  */
 export class RemainingValueUses {
   readonly #table: OperationTable;

@@ -11,7 +11,7 @@ export interface Window {
   /** The completed operations that have no valid order, sorted by call time. */
   readonly opIds: readonly number[];
   /** The operation of {@link opIds} that the search could not place. */
-  readonly culprit: number;
+  readonly unplaceableOpId: number;
   /** The longest valid order found, which leads up to the contradiction. */
   readonly longestOrder: readonly number[];
   /** Whether the operations contradict each other regardless of the keys' initial values. */
@@ -267,11 +267,12 @@ class Shrinker {
     const search = this.#createSearch(ops, this.#isInitialStateUnknown, false);
     if (search.run(STEPS_PER_LARGE_SEARCH) !== "none") return null;
     const required = requiredOps(ops);
-    const culprit = search.problem.opIds[search.unplaceableOpIndex()] ?? required.at(-1) ?? 0;
+    const unplaceableOpId =
+      search.problem.opIds[search.unplaceableOpIndex()] ?? required.at(-1) ?? 0;
     const longestOrder = search.longestOrder().opIds;
     return {
       opIds: required,
-      culprit,
+      unplaceableOpId,
       longestOrder,
       isInitialStateUnknown: this.#isInitialStateUnknown,
     };

@@ -76,7 +76,7 @@ export async function changeAccessAndPrint(
 ): Promise<void> {
   const accessRevision = await sendAccessChanges(context, changes);
   context.printer.line(message);
-  context.printer.document("AccessChange", { accessRevision: jsonCount(accessRevision) });
+  context.printer.printJsonDocument("AccessChange", { accessRevision: jsonCount(accessRevision) });
 }
 
 /** @throws CommandError `notFound`. */

@@ -27,8 +27,8 @@ export interface NewCredentials {
 }
 
 /** @throws CommandError `usage` if the command was not given the cluster key. */
-export function requireClusterKey({ clusterKey }: Target): ClusterKey {
-  if (clusterKey !== undefined) return parseClusterKey(readFileSync(clusterKey, "utf8"));
+export function requireClusterKey({ clusterKeyPath }: Target): ClusterKey {
+  if (clusterKeyPath !== undefined) return parseClusterKey(readFileSync(clusterKeyPath, "utf8"));
   throw new CommandError("usage", "this needs the cluster key", {
     why: [
       "only the cluster key signs certificates; with your own CA, issue them there",

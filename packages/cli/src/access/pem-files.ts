@@ -41,7 +41,7 @@ export function writePemFiles(context: CommandContext, folder: string): void {
     context.printer.line(`export ETCDCTL_${name.toUpperCase()}=${quoteForShell(path)}`);
   }
   const paths = Object.fromEntries(files.map(({ name, path }) => [name, path]));
-  context.printer.document("PemFiles", paths);
+  context.printer.printJsonDocument("PemFiles", paths);
 }
 
 function userCredentials(

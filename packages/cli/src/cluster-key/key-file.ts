@@ -55,13 +55,13 @@ export function resolveKeyAndTarget(
       ? context.options.credentials
       : { path: resolve(file.path), source: "the key file", isFromFlag: true };
   const target = resolveTarget({ ...context, options: { ...context.options, credentials } });
-  if (file === null && target.clusterKey === undefined) {
+  if (file === null && target.clusterKeyPath === undefined) {
     throw new CommandError("usage", "which cluster key?", {
       why: ["a plaintext cluster has none, and neither has one with your own CA"],
       try: ["give the key's file", "add --config FOLDER/quorate.json"],
     });
   }
-  file ??= { ...readNamedKeyFile(target.clusterKey ?? ""), commandArgument: "" };
+  file ??= { ...readNamedKeyFile(target.clusterKeyPath ?? ""), commandArgument: "" };
   setConnectionSettings({ credentials: resolve(file.path) });
   const { clusterId } = file.key;
   const isOtherCluster = (target.clusterId ?? clusterId) !== clusterId;

@@ -57,7 +57,9 @@ export async function pollMemberSecurity(
  * machine can take longer.
  */
 function hasTimedOut(answer: NodeAnswer): boolean {
-  return answer.kind === "unreachable" ? answer.hasTimedOut === true : answer.kind === "silent";
+  return answer.kind === "unreachable"
+    ? answer.hasConnectTimedOut === true
+    : answer.kind === "silent";
 }
 
 function describeProblem(answer: NodeAnswer): string {

@@ -14,7 +14,7 @@ export interface Target {
    * The path of the cluster key, if it is known: from `--config`, `--credentials cluster.key` or a
    * secure local cluster.
    */
-  readonly clusterKey?: string;
+  readonly clusterKeyPath?: string;
   /** The cluster's id, if `--config`, the credentials or the local cluster give it. */
   readonly clusterId?: string;
   /**

@@ -20,7 +20,7 @@ export function addHelpCommands({ program, runAction }: CommandLine): void {
         if (topic === "exit-codes") {
           if (context.printer.format !== "json") print(describeExitCodes());
           const rows = Object.entries(EXIT_CODES).map(([name, row]) => ({ name, ...row }));
-          return context.printer.document("ExitCodes", { exitCodes: rows });
+          return context.printer.printJsonDocument("ExitCodes", { exitCodes: rows });
         }
         const command = commandNamed(program, topic);
         if (command !== undefined) return command.outputHelp();
@@ -37,7 +37,7 @@ export function addHelpCommands({ program, runAction }: CommandLine): void {
     .action(() =>
       runAction(({ printer }) => {
         printer.line(`quorate ${SOFTWARE_VERSION} (Node.js ${process.version})`);
-        printer.document("Version", { quorate: SOFTWARE_VERSION, node: process.version });
+        printer.printJsonDocument("Version", { quorate: SOFTWARE_VERSION, node: process.version });
       }),
     );
 }

@@ -25,14 +25,18 @@ export function abandonedAddresses(
   state: ClusterState,
   userEndpoints: readonly string[],
 ): string[] {
-  const { links, local, report } = state;
+  const { links, localNodes, report } = state;
   if (leaderStatus(report) === null) return [];
   const allLinks = [...links.values()];
   const live = allLinks.filter(({ linkState }) => linkState === "live");
-  const knownNodes = [...live, ...local, ...live.flatMap(({ status }) => status?.members ?? [])];
+  const knownNodes = [
+    ...live,
+    ...localNodes,
+    ...live.flatMap(({ status }) => status?.members ?? []),
+  ];
   const keptAddresses = new Set([
     ...knownNodes.map(({ address }) => address),
-    ...(local.length > 0 ? [] : userEndpoints),
+    ...(localNodes.length > 0 ? [] : userEndpoints),
   ]);
   return [...links.keys()].filter((address) => !keptAddresses.has(address));
 }

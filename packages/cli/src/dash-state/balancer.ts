@@ -7,7 +7,7 @@ import type { ClusterState } from "./cluster-state.ts";
 import type { LinkProblem, NodeLink } from "./node-link.ts";
 
 /** The link to the load balancer. Null if any member has been reached at its own address. */
-export function balancerLink({ links, local }: ClusterState): NodeLink | null {
+export function balancerLink({ links, localNodes }: ClusterState): NodeLink | null {
   const unrelayedLinks = [...links.values()].filter(
     ({ status, via }) => status !== null && via === undefined,
   );
@@ -15,7 +15,7 @@ export function balancerLink({ links, local }: ClusterState): NodeLink | null {
     ({ address, status }) =>
       status !== null && address !== status.address && mayBeBalancer(address, status),
   );
-  if (local.length > 0 || !isBehindBalancer) return null;
+  if (localNodes.length > 0 || !isBehindBalancer) return null;
   return unrelayedLinks.find(({ linkState }) => linkState === "live") ?? unrelayedLinks[0] ?? null;
 }
 

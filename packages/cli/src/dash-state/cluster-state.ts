@@ -14,11 +14,11 @@ export interface ClusterState {
   /** The dashboard's connections to the nodes, by address. */
   readonly links: ReadonlyMap<string, NodeLink>;
   /** The nodes whose processes were started on this machine. */
-  readonly local: readonly LocalNode[];
+  readonly localNodes: readonly LocalNode[];
   /** When those processes were last polled. */
   readonly localPolledAtMs: number;
   /** The time of the dashboard's last clock tick. */
-  readonly clockMs: number;
+  readonly lastTickAtMs: number;
   /** The lines of the event list. */
   readonly feed: readonly FeedLine[];
   readonly samples: readonly TrafficSample[];

@@ -54,10 +54,12 @@ export function evaluateHealth(
  * Whether this state change can affect the health report. Most changes come from node events and
  * clock ticks, which cannot.
  */
-function affectsHealth(before: ClusterState, { links, local }: ClusterState): boolean {
+function affectsHealth(before: ClusterState, { links, localNodes }: ClusterState): boolean {
   // While a local node is believed to be stopped or paused, always re-evaluate: any message from
   // that node shows that it is running again.
-  if (local !== before.local || local.some(({ state }) => state !== "running")) return true;
+  if (localNodes !== before.localNodes || localNodes.some(({ state }) => state !== "running")) {
+    return true;
+  }
   if (links === before.links) return false;
   const isUnchanged = (link: NodeLink): boolean => {
     const previous = before.links.get(link.address);
@@ -147,9 +149,9 @@ function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): C
 }
 
 function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
-  const { size, votersOnLargestSide: connectedVoters, quorum, up } = state.report;
+  const { voterCount, votersOnLargestSide: connectedVoters, quorum, upVoterCount } = state.report;
   if (balancerLink(state) !== null) {
-    const voterCounts = `${connectedVoters} of ${size} voters, ${quorum} needed`;
+    const voterCounts = `${connectedVoters} of ${voterCount} voters, ${quorum} needed`;
     return hasQuorum
       ? { subject: null, severity: "good", text: `has a quorum: ${voterCounts}` }
       : {
@@ -158,8 +160,8 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
           text: `has no quorum that the dashboard can reach: ${voterCounts}`,
         };
   }
-  const countLabel = connectedVoters < up ? "voters on one side" : "voters up";
-  const counts = `${connectedVoters} of ${size} ${countLabel}, ${quorum} needed`;
+  const countLabel = connectedVoters < upVoterCount ? "voters on one side" : "voters up";
+  const counts = `${connectedVoters} of ${voterCount} ${countLabel}, ${quorum} needed`;
   const noQuorumText = state.hadQuorum === null ? "has no quorum" : "lost its quorum";
   return {
     subject: null,
@@ -174,13 +176,13 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
  * process started after the leader was last seen.
  */
 function msSinceRestartRestoredQuorum(
-  { report, clockMs, leaderSeenMs }: ClusterState,
+  { report, lastTickAtMs, leaderSeenMs }: ClusterState,
   before: ClusterState,
 ): number | null {
   const statuses = report.nodes.flatMap((node) => statusOf(node) ?? []);
   const hasRestarted = statuses.some(
     ({ nodeId, uptimeMs }) =>
-      clockMs - uptimeMs > leaderSeenMs &&
+      lastTickAtMs - uptimeMs > leaderSeenMs &&
       before.report.nodes.some(({ id, role }) => id === nodeId && role === null),
   );
   return hasRestarted ? Math.min(...statuses.map(({ uptimeMs }) => uptimeMs)) : null;

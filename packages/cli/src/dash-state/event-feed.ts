@@ -44,7 +44,7 @@ export interface FeedLine extends FeedNote {
   /** How often it happened within {@link MERGE_WINDOW_MS}. */
   readonly occurrenceCount: number;
   /** The index range of a commit line; null for other lines. */
-  readonly committed: { readonly from: number; readonly to: number } | null;
+  readonly committedRange: { readonly from: number; readonly to: number } | null;
   /** Null for the dashboard's own notes. */
   readonly kind: EventName | null;
   /**
@@ -125,7 +125,7 @@ export function appendNote(
   atMs: number,
   origin: EventOrigin | null = null,
 ): readonly FeedLine[] {
-  const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committed: null, kind: null };
+  const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committedRange: null, kind: null };
   const extended = appendOrMergeLine(feed, { ...defaults, subject, severity, text, origin });
   return origin === null ? extended : inCausalOrder(extended);
 }
@@ -141,9 +141,16 @@ export function insertBackdatedNote(
   { sinceMs, atMs }: { readonly sinceMs: number; readonly atMs: number },
 ): readonly FeedLine[] {
   const subjectLastLineMs =
-    feed.findLast(({ subject, committed }) => subject === note.subject && committed === null)
-      ?.atMs ?? -Infinity;
-  const defaults = { receivedMs: atMs, occurrenceCount: 1, committed: null, kind: null, origin };
+    feed.findLast(
+      ({ subject, committedRange: committed }) => subject === note.subject && committed === null,
+    )?.atMs ?? -Infinity;
+  const defaults = {
+    receivedMs: atMs,
+    occurrenceCount: 1,
+    committedRange: null,
+    kind: null,
+    origin,
+  };
   const allLines = appendAndEvict(feed, {
     ...note,
     ...defaults,
@@ -156,7 +163,7 @@ function createLine(reporter: Reporter, event: NodeEvent, atMs: number): Unnumbe
   const { severity, text } = event;
   const kind = decodeEventName(event);
   const origin = { ...reporter, ...causalLinks(reporter.node, event) };
-  const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committed: null };
+  const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committedRange: null };
   return { ...defaults, subject: reporter.node, severity, text, kind, origin };
 }
 
@@ -168,7 +175,7 @@ function appendOrMergeLine(feed: readonly FeedLine[], line: UnnumberedLine): rea
   const index = findRecent(
     feed,
     line.atMs,
-    ({ subject, text, kind, severity, committed }) =>
+    ({ subject, text, kind, severity, committedRange: committed }) =>
       subject === line.subject &&
       committed === null &&
       (text === line.text || kind !== line.kind || severity !== line.severity),
@@ -188,7 +195,8 @@ function appendCommitted(
   range: { readonly from: number; readonly to: number },
   line: UnnumberedLine,
 ): readonly FeedLine[] {
-  const lastRange = feed.findLast(({ committed }) => committed !== null)?.committed ?? null;
+  const lastRange =
+    feed.findLast(({ committedRange: committed }) => committed !== null)?.committedRange ?? null;
   if (lastRange !== null && range.to <= lastRange.to) return feed;
   const index = findRecent(
     feed,
@@ -196,11 +204,15 @@ function appendCommitted(
     ({ kind }) => kind === "committed" || kind === "electionWon" || kind === "leaderChanged",
   );
   const recentLine = feed[index];
-  const mergeableRange = recentLine?.committed ?? null;
+  const mergeableRange = recentLine?.committedRange ?? null;
   if (recentLine !== undefined && mergeableRange !== null) {
     // Extend only the end of the range: a lagging node reports indexes that the feed already shows.
     const committed = { from: mergeableRange.from, to: range.to };
-    return feed.with(index, { ...recentLine, committed, text: committedText(committed) });
+    return feed.with(index, {
+      ...recentLine,
+      committedRange: committed,
+      text: committedText(committed),
+    });
   }
   const from = lastRange === null ? range.from : Math.max(range.from, lastRange.to + 1);
   const committed = { from, to: range.to };
@@ -208,7 +220,7 @@ function appendCommitted(
     ...line,
     subject: null,
     text: committedText(committed),
-    committed,
+    committedRange: committed,
   });
 }
 
@@ -261,7 +273,7 @@ export function indexInFeed(feed: readonly FeedLine[], lineNumber: number | null
 function appendAndEvict(feed: readonly FeedLine[], line: UnnumberedLine): readonly FeedLine[] {
   const number = newestLineNumber(feed) + 1;
   const oldCommitPosition = feed.findIndex(
-    ({ committed }, index) => committed !== null && index < FEED_MAX_LINES - 10,
+    ({ committedRange: committed }, index) => committed !== null && index < FEED_MAX_LINES - 10,
   );
   const kept =
     feed.length < FEED_MAX_LINES ? feed : feed.toSpliced(Math.max(0, oldCommitPosition), 1);

@@ -23,7 +23,7 @@ export interface LocalNode {
    * reply comes from that process. If absent or null, a reply from any process at the node's
    * address is accepted.
    */
-  readonly run?: KnownProcess["run"];
+  readonly run?: KnownProcess["latestRun"];
   /**
    * The time at which a command or a dashboard killed the node's latest process with SIGKILL.
    * Absent if the process was not killed that way.

@@ -9,7 +9,7 @@ import type { NodeLink } from "./node-link.ts";
  */
 export interface ObservedState {
   readonly links: ReadonlyMap<string, NodeLink>;
-  readonly local: readonly LocalNode[];
+  readonly localNodes: readonly LocalNode[];
   /** When the local processes were last polled. */
   readonly localPolledAtMs: number;
 }
@@ -19,23 +19,23 @@ export interface ObservedState {
  * dashboard shows, plus one for each local process that has no connection.
  */
 export function observationsOf(state: ObservedState): NodeObservation[] {
-  const { links, local, localPolledAtMs } = state;
+  const { links, localNodes, localPolledAtMs } = state;
   const linkObservations = shownLinks(state).map((link) => {
-    const node = local.find(({ address }) => address === link.address);
+    const node = localNodes.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
     // A node that has sent something since the last poll is running, whatever the poll found.
     const hasMessageSincePoll =
       link.linkState === "live" && (link.lastMessageMs ?? 0) > localPolledAtMs;
     const localProcess = node === undefined ? null : toKnownProcess(node, hasMessageSincePoll);
-    const queried = { id, address: link.address, local: localProcess };
+    const queried = { id, address: link.address, localProcess: localProcess };
     return observeNode(queried, answerFromLink(link), node?.starting ?? null);
   });
-  const localWithoutLink = local.filter(({ address }) => !links.has(address));
+  const localWithoutLink = localNodes.filter(({ address }) => !links.has(address));
   return [
     ...linkObservations,
     ...localWithoutLink.map((node) =>
       observeNode(
-        { ...node, local: toKnownProcess(node, false) },
+        { ...node, localProcess: toKnownProcess(node, false) },
         NO_REPLY_YET,
         node.starting ?? null,
       ),
@@ -47,12 +47,12 @@ export function observationsOf(state: ObservedState): NodeObservation[] {
  * The node connections that the dashboard shows. A former member is left out, unless it still
  * replies or its local process has not stopped.
  */
-export function shownLinks({ links, local }: ObservedState): NodeLink[] {
+export function shownLinks({ links, localNodes }: ObservedState): NodeLink[] {
   const allLinks = [...links.values()];
   return allLinks.filter(
     (link) =>
       link.linkState === "live" ||
-      local.some(({ address, state }) => address === link.address && state !== "stopped") ||
+      localNodes.some(({ address, state }) => address === link.address && state !== "stopped") ||
       !isFormerMember(link, allLinks),
   );
 }
@@ -90,7 +90,7 @@ function toKnownProcess(
   return {
     state: hasMessageSincePoll ? "running" : polledState,
     pid,
-    run: run ?? null,
+    latestRun: run ?? null,
     dataLost: dataLost ?? false,
   };
 }

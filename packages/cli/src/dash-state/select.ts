@@ -61,9 +61,9 @@ export interface NodeRow {
   /** The leader's replication progress for this node. Shown only in a wide terminal. */
   readonly progress: { readonly matchIndex: number; readonly nextIndex: number } | null;
   /** What the connection or the other nodes reveal about an unavailable node. */
-  readonly note: string | null;
+  readonly unavailabilityNote: string | null;
   /** The node's process, if the node was started on this machine. */
-  readonly local: LocalNode | null;
+  readonly localNode: LocalNode | null;
 }
 
 /** What is needed to draw all logs aligned by index. */
@@ -161,10 +161,10 @@ const NODE_SWITCH_GRACE_MS = 5000;
  * merely be connected to an isolated node.
  */
 function isQuorumLossUnconfirmed(state: ClusterState): boolean {
-  const { timeline, clockMs, leaderSeenMs } = state;
+  const { timeline, lastTickAtMs, leaderSeenMs } = state;
   return (
     timeline.leaderPeriods.length > 0 &&
-    clockMs - leaderSeenMs < NODE_SWITCH_GRACE_MS &&
+    lastTickAtMs - leaderSeenMs < NODE_SWITCH_GRACE_MS &&
     balancerLink(state) !== null
   );
 }
@@ -177,7 +177,7 @@ function rowOf(
 ): NodeRow {
   const { id } = node;
   const link = state.links.get(node.address) ?? null;
-  const local = state.local.find((known) => known.id === id) ?? null;
+  const localNode = state.localNodes.find((known) => known.id === id) ?? null;
   const status = statusOf(node) ?? link?.status ?? null;
   const condition = conditionOf(node, link, state.report);
   const isLive = statusOf(node) !== null;
@@ -192,9 +192,9 @@ function rowOf(
     lag: lagOf(status, leader, peer),
     roundTripMs: isLive ? roundTripBetween(leader, id, status) : null,
     progress: progressOf(peer),
-    local,
+    localNode,
     ...describeOutage(state, isLive ? null : link, nowMs),
-    ...(condition === "starting" ? { note: startNoteOf(local) } : {}),
+    ...(condition === "starting" ? { unavailabilityNote: startNoteOf(localNode) } : {}),
   };
 }
 
@@ -223,14 +223,14 @@ function describeOutage(
   state: ClusterState,
   lostLink: NodeLink | null,
   nowMs: number,
-): Pick<NodeRow, "unavailableForMs" | "note"> {
-  if (lostLink === null) return { unavailableForMs: null, note: null };
+): Pick<NodeRow, "unavailableForMs" | "unavailabilityNote"> {
+  if (lostLink === null) return { unavailableForMs: null, unavailabilityNote: null };
   // The link to an unavailable node may still be marked live. The dashboard also polls local
   // processes, and so can learn of a pause or exit before the link fails.
   const lostAtMs = lostLink.linkState === "live" ? lostLink.lastMessageMs : lostLink.lostAtMs;
   return {
     unavailableForMs: nowMs - (lostAtMs ?? lostLink.sinceMs),
-    note: outageNote(state, lostLink, nowMs),
+    unavailabilityNote: outageNote(state, lostLink, nowMs),
   };
 }
 

@@ -55,9 +55,9 @@ export type DashInput =
 export function emptyCluster(atMs: number): ClusterState {
   return {
     links: new Map(),
-    local: [],
+    localNodes: [],
     localPolledAtMs: atMs,
-    clockMs: atMs,
+    lastTickAtMs: atMs,
     feed: [],
     samples: [],
     entries: new Map(),
@@ -93,7 +93,7 @@ function applyInput(state: ClusterState, input: DashInput, atMs: number): Cluste
       return link === undefined ? state : applyReport(state, link, input.report, atMs);
     }
     case "local":
-      return { ...state, local: input.nodes, localPolledAtMs: atMs };
+      return { ...state, localNodes: input.nodes, localPolledAtMs: atMs };
     case "note":
       return withFeedNote(state, atMs, input.note);
     case "entries":
@@ -324,10 +324,10 @@ function applyEvents(
 }
 
 function advanceClock(state: ClusterState, atMs: number): ClusterState {
-  let next = { ...state, clockMs: atMs };
+  let next = { ...state, lastTickAtMs: atMs };
   // Mark no node as silent right after this process has stalled: timers fire before the messages
   // waiting in its sockets are read.
-  const wasStalled = atMs - state.clockMs >= STALLED_AFTER_MS;
+  const wasStalled = atMs - state.lastTickAtMs >= STALLED_AFTER_MS;
   for (const link of wasStalled ? [] : state.links.values()) {
     const lastMessageMs = link.lastMessageMs ?? link.sinceMs;
     // Skip links whose status is polled through another node (`via`): the poll has its own timeout.
@@ -365,7 +365,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
   // Find a status from the old cluster to compare with. The new cluster may use other ports, so
   // look at the links in state `refused` as well as this link. A new local cluster may also use
   // other node names, so in that case accept any status with a different cluster id.
-  const isLocal = state.local.some(({ address }) => address === link.address);
+  const isLocal = state.localNodes.some(({ address }) => address === link.address);
   const previousStatus = [link, ...links.filter(({ linkState }) => linkState === "refused")]
     .flatMap((candidate) => candidate.status ?? [])
     .find(
@@ -389,7 +389,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
     ),
     // Terms and indexes restart in the new cluster, so new lines must not be causally ordered
     // against old lines, or merged into them.
-    feed: state.feed.map((line) => ({ ...line, origin: null, committed: null })),
+    feed: state.feed.map((line) => ({ ...line, origin: null, committedRange: null })),
     samples: [],
     entries: new Map(),
     timeline: EMPTY_TIMELINE,

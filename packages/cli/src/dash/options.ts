@@ -5,7 +5,7 @@ import type { LocalActions } from "../dash-state/local-actions.ts";
 /** How the dashboard is displayed and what it may do. */
 export interface DashOptions extends Pick<
   DashboardOptions,
-  "runCommand" | "replay" | "caption" | "greeting"
+  "runCommand" | "replay" | "caption" | "initialStatusText"
 > {
   /** `host:port` of at least one node. The others are discovered from the member list. */
   readonly endpoints: readonly string[];

@@ -72,8 +72,10 @@ export class PlainLog {
   #queueSummaryIfChanged(view: ClusterView): void {
     const model = { view, rewriteCommands: this.#options.rewriteHint };
     const conditions = view.rows.map((row) => `${row.id} ${row.condition}`).join(" ");
-    const { reasons, term, up, size } = view.report;
-    const summaryKey = [view.health, term, up, size, conditions, ...reasons].join(" ");
+    const { reasons, term, upVoterCount, voterCount } = view.report;
+    const summaryKey = [view.health, term, upVoterCount, voterCount, conditions, ...reasons].join(
+      " ",
+    );
     if (summaryKey !== this.#lastSummaryKey && view.hasFinishedConnecting) {
       this.#lastSummaryKey = summaryKey;
       const text = `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${clusterStateSentences(model).join(" ")}`;

@@ -75,7 +75,7 @@ export class DashRuntime {
       ...options,
       episodes: options.replay?.episodes ?? this.#episodes,
       traces: this.#traces,
-      expireTimer: (address) => this.#getStreamClient().inspect(address).expireTimer(),
+      expireElectionTimer: (address) => this.#getStreamClient().inspect(address).expireTimer(),
       hasKeyboard: !options.once && options.stdin.isTTY,
       write: (key, value) => this.#write(key, value),
       endpoints: () => this.#clusterClient.endpoints,
@@ -174,7 +174,7 @@ export class DashRuntime {
   async #updateSubscriptions(): Promise<void> {
     const { dashboard } = this;
     await dashboard.tasks.refreshLocalProcesses();
-    for (const { address, id } of dashboard.cluster.local) {
+    for (const { address, id } of dashboard.cluster.localNodes) {
       if (!dashboard.cluster.links.has(address)) this.#streams?.follow(address, id);
     }
     for (const address of abandonedAddresses(dashboard.cluster, this.#options.endpoints)) {

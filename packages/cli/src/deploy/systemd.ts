@@ -30,12 +30,12 @@ export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Depl
 }
 
 /**
- * The nodes that keep a named unit, `quorate-NAME.service`, because an earlier run of `quorate new`
- * wrote that file. A new node that reuses a removed node's name inherits the unit, because the file
- * does not show which of the two nodes it was written for.
- * A unit file without a checksum line is ignored. It comes from release 0.2.0, and may be unused:
- * when a node became the only one on its host, that release switched the node to `quorate.service`
- * and left the old file behind. The operator can mark such a file as in use by creating
+ * The nodes that keep a named unit file, `quorate-NAME.service`, because an earlier run of `quorate
+ * new` wrote that file. A new node that reuses a removed node's name inherits the file, because the
+ * file does not show which node it was written for.
+ * A unit file without a checksum line is ignored, because it comes from release 0.2.0 and may be
+ * unused. When a node became the only node on its host, 0.2.0 switched it to `quorate.service` and
+ * left the old file behind. The operator can mark such a file as in use by creating
  * `quorate-NAME.service.new`.
  */
 export function findNodesWithNamedUnits(

@@ -208,8 +208,8 @@ export class LabCluster {
   }
 
   /**
-   * Waits until `ids` (default: all running members) have applied the whole log of `leader`, and
-   * the leader knows that they have stored it.
+   * Waits until the nodes in `ids` have applied the whole log of `leader`, and the leader knows
+   * that they have stored that log. `ids` defaults to all running members.
    */
   untilCaughtUp(leader: NodeId, ids?: readonly NodeId[]): Promise<void> {
     return this.until(`the nodes catch up with ${leader}`, () => {

@@ -191,7 +191,7 @@ export async function planCluster(
   const clusterFolder = join(stateRoot, name);
   const directory =
     settings.directory === null ? clusterFolder : directoryArgument(settings.directory);
-  const httpAndEtcdPorts = [settings.httpPort, settings.etcd].flatMap((firstPort) =>
+  const httpAndEtcdPorts = [settings.httpPort, settings.etcdPort].flatMap((firstPort) =>
     typeof firstPort === "number" ? consecutivePorts(firstPort, nodes.length) : [],
   );
   await checkPorts(nodes, {

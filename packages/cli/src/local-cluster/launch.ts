@@ -18,7 +18,7 @@ const STALL_TIMEOUT_MS = 30_000;
 
 export interface LaunchOptions {
   /** Overall timeout, even for nodes that make progress. Default: none. */
-  readonly totalMs?: number | null;
+  readonly totalTimeoutMs?: number | null;
   /** Whether to stop waiting for a node once it reports a slow start. Default: false. */
   readonly detachIfSlow?: boolean;
   readonly signal: AbortSignal | null;
@@ -54,12 +54,12 @@ export async function launchNodes(
   await checkPorts(nodes, { stateRoot: cluster.stateRoot, existing: cluster });
   await requireSidePortsFree(nodes, cluster.file, cluster.name);
   options.signal?.throwIfAborted();
-  const { totalMs = null, detachIfSlow = false, signal } = options;
+  const { totalTimeoutMs = null, detachIfSlow = false, signal } = options;
   const cancel = new AbortController();
   const signals = signal === null ? [cancel.signal] : [cancel.signal, signal];
   const waitOptions = {
     stallMs: STALL_TIMEOUT_MS,
-    totalMs,
+    totalMs: totalTimeoutMs,
     detachIfSlow,
     signal: AbortSignal.any(signals),
   };

@@ -105,9 +105,11 @@ export class LocalCluster {
 
   /** Writes the missing `run.json` of a running process, so that its exit can be recorded later. */
   #restoreRunFile(id: NodeId): void {
-    const { run, state } = this.node(id);
-    if (run === null || state === "down" || readRunFile(this.#directoryOf(id)) !== null) return;
-    this.recordRunningProcess(id, run);
+    const { latestRun, state } = this.node(id);
+    if (latestRun === null || state === "down" || readRunFile(this.#directoryOf(id)) !== null) {
+      return;
+    }
+    this.recordRunningProcess(id, latestRun);
   }
 
   /**
@@ -155,7 +157,7 @@ export class LocalCluster {
     this.prepareForChange();
     const node = this.#requireNode(id);
     const directory = this.#directoryOf(id);
-    const { run, exited, ignoreExit } = spawnNode(this.file, node, directory);
+    const { runFile, exited, ignoreExit } = spawnNode(this.file, node, directory);
     const target = {
       address: addressOf(node),
       clusterId: this.file.clusterId,
@@ -164,8 +166,8 @@ export class LocalCluster {
     };
     const starting = { target, exited, getReport: () => this.node(id) };
     const hello = await waitUntilReady(starting, waitOptions).finally(ignoreExit);
-    if (hello === null) return run;
-    const readyRun = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
+    if (hello === null) return runFile;
+    const readyRun = { ...runFile, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
     // Another command may have stopped the node meanwhile. Do not overwrite the exit that it
     // recorded.
     if (readRunFile(directory)?.lastExit === null) writeRunFile(directory, readyRun);
@@ -186,9 +188,9 @@ export class LocalCluster {
    */
   signal(id: NodeId, signal: NodeJS.Signals): ProcessIdentity | null {
     this.#restoreRunFile(id);
-    const { run, state } = this.node(id);
-    if (run === null || state === "down" || !signalProcess(run, signal)) return null;
-    return run;
+    const { latestRun, state } = this.node(id);
+    if (latestRun === null || state === "down" || !signalProcess(latestRun, signal)) return null;
+    return latestRun;
   }
 
   /** Resolves with true once the process has exited, or with false after `timeoutMs`. */

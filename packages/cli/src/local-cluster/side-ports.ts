@@ -24,7 +24,7 @@ export interface RequestedPorts {
    * The first node's port for etcd's API, or a boolean that turns the API on or off. `true` keeps
    * the current port, or uses the default port if the API was off.
    */
-  readonly etcd?: number | boolean | undefined;
+  readonly etcdPort?: number | boolean | undefined;
 }
 
 /** Where the nodes serve metrics and probes. Empty if they do not. */
@@ -40,26 +40,28 @@ export function httpAndEtcdPortsOf(file: ClusterFile): RequestedPorts {
   if (first === undefined) return {};
   return {
     httpPort: sidePortOf(file, first, "httpPortOffset") ?? undefined,
-    etcd: sidePortOf(file, first, "etcdPortOffset") ?? undefined,
+    etcdPort: sidePortOf(file, first, "etcdPortOffset") ?? undefined,
   };
 }
 
 /** Returns `requested`, with missing ports filled in from `current`. */
 export function mergePorts(current: RequestedPorts, requested: RequestedPorts): RequestedPorts {
-  const { httpPort = current.httpPort, etcd = current.etcd } = requested;
-  return { httpPort, etcd: etcd === true ? (current.etcd ?? true) : etcd };
+  const { httpPort = current.httpPort, etcdPort = current.etcdPort } = requested;
+  return { httpPort, etcdPort: etcdPort === true ? (current.etcdPort ?? true) : etcdPort };
 }
 
 function requestedOffsets(
   nodes: readonly LocalNode[],
   current: PortOffsets,
-  { httpPort, etcd }: RequestedPorts,
+  { httpPort, etcdPort }: RequestedPorts,
 ): PortOffsets {
   const firstMainPort = nodes[0]?.port ?? 0;
   const httpPortOffset = httpPort === undefined ? current.httpPortOffset : httpPort - firstMainPort;
-  if (typeof etcd === "number") return { httpPortOffset, etcdPortOffset: etcd - firstMainPort };
-  const fallback = etcd === true ? ETCD_PORT_DEFAULT - firstMainPort : undefined;
-  const etcdPortOffset = etcd === false ? undefined : (current.etcdPortOffset ?? fallback);
+  if (typeof etcdPort === "number") {
+    return { httpPortOffset, etcdPortOffset: etcdPort - firstMainPort };
+  }
+  const fallback = etcdPort === true ? ETCD_PORT_DEFAULT - firstMainPort : undefined;
+  const etcdPortOffset = etcdPort === false ? undefined : (current.etcdPortOffset ?? fallback);
   return { httpPortOffset, etcdPortOffset };
 }
 
@@ -174,8 +176,8 @@ function describeCurrentSetting(
   if (after[sidePortKey] === undefined) return "with etcd's API";
   const isEnablingEtcd = sidePortKey === "etcdPortOffset" && current[sidePortKey] === undefined;
   if (isEnablingEtcd) return "without etcd's API";
-  const { etcd, httpPort } = httpAndEtcdPortsOf(current);
-  const port = sidePortKey === "etcdPortOffset" ? etcd : httpPort;
+  const { etcdPort, httpPort } = httpAndEtcdPortsOf(current);
+  const port = sidePortKey === "etcdPortOffset" ? etcdPort : httpPort;
   return port === undefined
     ? `without this ${FLAG_BY_SIDE_PORT[sidePortKey]}`
     : `with ${FLAG_BY_SIDE_PORT[sidePortKey]} ${port}`;

@@ -112,7 +112,7 @@ export class Printer {
   }
 
   /** Prints the result as one JSON document. Omitted in the other formats. */
-  document(kind: string, fields: Readonly<Record<string, JsonValue>>): void {
+  printJsonDocument(kind: string, fields: Readonly<Record<string, JsonValue>>): void {
     if (this.format === "json") this.#options.stdout.write(jsonDocument(kind, fields));
   }
 

@@ -45,7 +45,7 @@ export class DetailedEvents {
       atMs: Math.max(event.atMs, previousEvent?.atMs ?? 0),
       detail,
       detailBefore: isStart ? detail : previousEvent?.detail,
-      previous: this.#swapLastMessage(event),
+      previousMessage: this.#swapLastMessage(event),
     });
     this.#unconfirmedCount = isStart ? 0 : this.#unconfirmedCount + 1;
     if (this.events.length > 2 * this.#maxEvents) this.events = this.events.slice(-this.#maxEvents);

@@ -67,14 +67,14 @@ function replyFoldRule(delivery: Delivery): FoldRule | undefined {
   }
   if (message.type !== "RequestVoteReply") return undefined;
   if (!message.voteGranted) {
-    const clause = (eventSteps: readonly EventStep[]): string =>
+    const describeSteps = (eventSteps: readonly EventStep[]): string =>
       joinByPhrase(eventSteps.flatMap(voteRefusalPhrases));
-    return { kind: `no votes for ${to} in term ${message.term}`, nodeId: from, clause };
+    return { kind: `no votes for ${to} in term ${message.term}`, nodeId: from, describeSteps };
   }
   return {
     kind: `votes for ${to} in term ${message.term}`,
     nodeId: from,
-    clause: (eventSteps) =>
+    describeSteps: (eventSteps) =>
       `${formatNodeNames(eventSteps)} grant their votes to ${to}${tallyClause(receiveEvent, message)}`,
   };
 }
@@ -90,7 +90,7 @@ function voteRefusalPhrases({ orderedEvent }: EventStep): (readonly [string, Ver
 function broadcastFoldRule(to: string, clause: (names: string) => string): FoldRule {
   return {
     ...foldByClause(to, clause),
-    clause: (eventSteps) => {
+    describeSteps: (eventSteps) => {
       const outcomes = eventSteps.flatMap((eventStep) => {
         const outcome = describeOutcome(eventStep);
         return outcome === null ? [] : [[eventStep.foldRule?.nodeId ?? "", outcome] as const];

@@ -37,15 +37,19 @@ export interface FoldRule {
    * Builds the text that describes two or more folded steps together. It is called only on the rule
    * of the last of those steps.
    */
-  readonly clause: (eventSteps: readonly EventStep[]) => string;
+  readonly describeSteps: (eventSteps: readonly EventStep[]) => string;
 }
 
 /**
- * A rule that folds steps whose text is the same apart from the node's name. `clause` builds that
- * text for a list of names, such as "n2 and n3".
+ * A rule that folds steps whose text is the same apart from the node's name. `clause` builds
+ * that text for a list of names, such as "n2 and n3".
  */
 export function foldByClause(nodeId: NodeId, clause: (names: string) => string): FoldRule {
-  return { kind: clause(""), nodeId, clause: (eventSteps) => clause(formatNodeNames(eventSteps)) };
+  return {
+    kind: clause(""),
+    nodeId,
+    describeSteps: (eventSteps) => clause(formatNodeNames(eventSteps)),
+  };
 }
 
 export function formatNodeNames(eventSteps: readonly EventStep[]): string {
@@ -85,7 +89,7 @@ export function buildSteps(
         nodeId,
         offsetMs,
         states: new Map(states),
-        down: [...downNodeIds],
+        presumedDeadLeaders: [...downNodeIds],
       };
       steps.push({ orderedEvent, step, foldRule });
     }

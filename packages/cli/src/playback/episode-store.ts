@@ -197,11 +197,11 @@ export class Outages {
   #outages: Outage[] = [];
 
   /** Call whenever the cluster's state changes. */
-  observeCluster({ report, links, local }: ClusterState, nowMs: number): void {
+  observeCluster({ report, links, localNodes }: ClusterState, nowMs: number): void {
     for (const { id, address, health } of report.nodes) {
       const link = links.get(address);
       if (link === undefined || (link.linkState === "connecting" && health !== "down")) continue;
-      const killedAtMs = local.find((node) => node.id === id)?.killedAtMs;
+      const killedAtMs = localNodes.find((node) => node.id === id)?.killedAtMs;
       const condition =
         health === "down" && killedAtMs !== undefined ? "killed" : CONDITION_BY_HEALTH[health];
       this.#observeNode(id, condition, link, { nowMs, killedAtMs });
@@ -253,10 +253,12 @@ export class Outages {
     const atMs = episode.wonAtMs ?? episode.atMs;
     const unavailableNodes = new Map<NodeId, Unavailability>();
     for (const { id, fromMs, toMs, unavailability } of this.#outages.toReversed()) {
-      const isLostLeader = episode.steps.some(({ down }) => down?.includes(id) === true);
-      // A node took part only if it sent a message and its trace is available. A message alone is
-      // not enough. For example, a leader that shuts down still sends a few messages, but its trace
-      // is lost when it exits, so it is shown as unavailable.
+      const isLostLeader = episode.steps.some(
+        ({ presumedDeadLeaders }) => presumedDeadLeaders?.includes(id) === true,
+      );
+      // A node counts as taking part only if it sent a message and its trace is available. A
+      // message alone is not enough. For example, a leader that shuts down still sends a few
+      // messages, but loses its trace on exit. That leader is shown as unavailable.
       const tookPart =
         episode.steps.some(({ message }) => message?.from === id) &&
         episode.steps.some(({ states }) => states.has(id));

@@ -75,7 +75,7 @@ export interface Step {
    * Former leaders that are presumed dead at this step: another node has noticed their exit, and
    * they have shown no activity since.
    */
-  readonly down?: readonly NodeId[];
+  readonly presumedDeadLeaders?: readonly NodeId[];
 }
 
 export interface StepMessage {

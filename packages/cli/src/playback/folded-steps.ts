@@ -17,7 +17,8 @@ export function foldEpisode(episode: Episode): Episode {
   const { foldedSteps: steps = [], unavailableNodes } = episode;
   if (steps.length === 0) return episode;
   const isDown = (id: NodeId): boolean =>
-    unavailableNodes?.get(id)?.condition === "down" || steps.at(-1)?.down?.includes(id) === true;
+    unavailableNodes?.get(id)?.condition === "down" ||
+    steps.at(-1)?.presumedDeadLeaders?.includes(id) === true;
   const gaps = episode.gaps.filter(({ nodeId }) => !isDown(nodeId));
   return { ...episode, steps, gaps, unfolded: episode };
 }
@@ -68,7 +69,7 @@ export function foldSteps(
     const messages = steps.flatMap((member) => member.step.message ?? []);
     const isBroadcast = messages.every(({ from }) => from === step.message?.from);
     const nodeId = (isBroadcast ? step.message?.from : null) ?? step.nodeId;
-    return { ...firstStep, nodeId, messages, sentence: `${foldRule.clause(steps)}.` };
+    return { ...firstStep, nodeId, messages, sentence: `${foldRule.describeSteps(steps)}.` };
   });
 }
 

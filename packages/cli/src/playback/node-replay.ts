@@ -20,7 +20,7 @@ export interface Decisions {
    * Set if the node refused a vote or pre-vote. `clause` is the reason, worded as part of a
    * sentence.
    */
-  refusal: { readonly clause: string; readonly sendsNoReply: boolean } | null;
+  voteRefusal: { readonly clause: string; readonly sendsNoReply: boolean } | null;
 }
 
 /**
@@ -57,7 +57,7 @@ export class NodeReplay {
     row: [],
     message: null,
   };
-  #decisions: Decisions = { transitions: [], refusal: null };
+  #decisions: Decisions = { transitions: [], voteRefusal: null };
   readonly #onChecked: (stateIfDiverged: NodeSnapshot | null) => void;
 
   /**
@@ -91,7 +91,7 @@ export class NodeReplay {
         const { message } = this.#currentInput;
         if (message?.type !== "PreVote" && message?.type !== "RequestVote") return;
         const clause = refusalClause(reason, this.#decisionContext(core), message);
-        this.#decisions.refusal = { clause, sendsNoReply };
+        this.#decisions.voteRefusal = { clause, sendsNoReply };
       },
     });
   }
@@ -109,7 +109,7 @@ export class NodeReplay {
     const replay = this.#replay;
     if (replay === null) return this.#applyRecordedEffects(effects);
     this.#currentInput = { row, message };
-    this.#decisions = { transitions: [], refusal: null };
+    this.#decisions = { transitions: [], voteRefusal: null };
     if (!replayMatches(replay, row, effects)) {
       this.#replay = null;
       this.state = { ...this.#confirmedState, votes: null, logTail: [] };
@@ -167,7 +167,7 @@ export class NodeReplay {
     for (const row of effects) if (row[0] === "store") this.#applyStoreEffect(row);
     const { state } = this;
     if (state.role === before.role && term === before.term) {
-      return { transitions: [], refusal: null };
+      return { transitions: [], voteRefusal: null };
     }
     const roleName = state.role === "preCandidate" ? "pre-candidate" : state.role;
     const sentence = `${id} is now a ${roleName} in term ${state.term}.`;
@@ -179,7 +179,7 @@ export class NodeReplay {
       transitionKind: TRANSITION_BY_ROLE[state.role],
       term: state.term + (belongsToNextTerm ? 1 : 0),
     };
-    return { transitions: [{ ...transition, sentence, before }], refusal: null };
+    return { transitions: [{ ...transition, sentence, before }], voteRefusal: null };
   }
 
   /**

@@ -88,7 +88,7 @@ export interface TraceEvent<F extends Fact = Fact> {
    * The previous message of the same type and term in the same direction on this link. Set only in
    * a {@link NodeRecord}'s `detailedEvents`.
    */
-  readonly previous?: Message | undefined;
+  readonly previousMessage?: Message | undefined;
   /**
    * Set on the last event of an election attempt that failed: one election timeout later, the old
    * leader was still active.

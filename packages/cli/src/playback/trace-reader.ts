@@ -183,21 +183,21 @@ export class TraceReader {
     clock.tick();
   }
 
-  #onReceive(peer: NodeId, message: RaftMessage, { transitions, refusal }: Decisions): void {
+  #onReceive(peer: NodeId, message: RaftMessage, { transitions, voteRefusal }: Decisions): void {
     const { type } = message;
     const { state } = this.#node;
     this.#downPeers.delete(peer);
     if ((type === "AppendEntries" || type === "InstallSnapshot") && message.term === state.term) {
       this.#leaderContactTerm = state.term;
     }
-    if (refusal?.sendsNoReply === false) {
+    if (voteRefusal?.sendsNoReply === false) {
       const key = `${peer} ${type}Reply ${type === "PreVote" ? message.term : state.term}`;
       this.#pendingVoteRefusals = [
         ...this.#pendingVoteRefusals.slice(-PENDING_MESSAGES_MAX),
-        { key, clause: refusal.clause },
+        { key, clause: voteRefusal.clause },
       ];
     }
-    const refusalReason = refusal?.sendsNoReply === true ? refusal.clause : null;
+    const refusalReason = voteRefusal?.sendsNoReply === true ? voteRefusal.clause : null;
     this.#addMessageEvent(
       { kind: "receive", peer, message: withoutEntries(message), refusalReason, isPeerDown: false },
       transitions[0]?.before,

@@ -17,12 +17,12 @@ export interface FaultSpan {
   readonly kind: FaultKind;
   /** Short enough for a bar of the timeline. */
   readonly label: string;
-  readonly text: string;
+  readonly tooltip: string;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-type Fault = Pick<FaultSpan, "label" | "text"> & {
+type Fault = Pick<FaultSpan, "label" | "tooltip"> & {
   /** For the kinds `down` and `no reply`: when the last of the affected nodes stopped replying. */
   readonly sinceMs?: number;
 };
@@ -51,7 +51,7 @@ export class FaultSpans {
     for (const link of cluster.links.values()) this.#trackAbsence(link, atMs);
     for (const kind of FAULT_KINDS) {
       const fault = currentFault(kind, cluster, this.#absences);
-      if (this.#openSpans.get(kind)?.text === fault?.text) continue;
+      if (this.#openSpans.get(kind)?.tooltip === fault?.tooltip) continue;
       const fromMs = this.#endSpanAndGetNextStart(kind, fault, atMs);
       if (fault !== null) this.#openSpans.set(kind, { ...fault, fromMs });
     }
@@ -107,7 +107,7 @@ function currentFault(kind: FaultKind, { report }: ClusterState, absences: Absen
       report.cuts,
     );
     const cutOff = nodes.filter(({ health }) => health === "minority").map(({ id }) => id);
-    return { label: cutOff.length === 0 ? cuts : cutOff.join(" "), text: `partition: ${cuts}` };
+    return { label: cutOff.length === 0 ? cuts : cutOff.join(" "), tooltip: `partition: ${cuts}` };
   }
   if (kind === "down" || kind === "no reply") {
     const missing = nodes.filter(({ address }) => absences.get(address)?.kind === kind);
@@ -116,7 +116,7 @@ function currentFault(kind: FaultKind, { report }: ClusterState, absences: Absen
     const sinceMs = Math.max(
       ...missing.flatMap(({ address }) => absences.get(address)?.sinceMs ?? []),
     );
-    return label === "" ? null : { label, text: `${what}: ${label}`, sinceMs };
+    return label === "" ? null : { label, tooltip: `${what}: ${label}`, sinceMs };
   }
   const injected = nodes.flatMap((node) =>
     (statusOf(node)?.aimedFaults ?? [])
@@ -125,5 +125,5 @@ function currentFault(kind: FaultKind, { report }: ClusterState, absences: Absen
       .map((fault) => ({ id: node.id, text: `${node.id} ${describeFault(fault)}` })),
   );
   const label = [...new Set(injected.map(({ id }) => id))].join(" ");
-  return label === "" ? null : { label, text: injected.map(({ text }) => text).join("; ") };
+  return label === "" ? null : { label, tooltip: injected.map(({ text }) => text).join("; ") };
 }

@@ -26,9 +26,9 @@ export class Recorder {
   bytes = 0;
   events = 0;
   /** How many times a node discarded trace data that the recorder had not read yet. */
-  gaps = 0;
+  traceGapCount = 0;
   /** The nodes that rejected the trace request, with the reason. */
-  readonly refusals: Map<string, string> = new Map();
+  readonly traceRefusals: Map<string, string> = new Map();
   readonly #client: QuorateClient;
   readonly #path: string;
   readonly #fd: number;
@@ -103,13 +103,13 @@ export class Recorder {
   async #readPage(id: string, previousPage: TracePage | null): Promise<TracePage | null> {
     try {
       const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(previousPage);
-      if (page.isFresh && page.bootId === previousPage?.bootId) this.gaps += 1;
+      if (page.isFresh && page.bootId === previousPage?.bootId) this.traceGapCount += 1;
       this.#write(page.line);
       return page;
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       if (error.code === "invalid" || error.code === "permissionDenied") {
-        this.refusals.set(id, error.message);
+        this.traceRefusals.set(id, error.message);
       }
       if (error.code === "permissionDenied") this.#deniedNodes.add(id);
       return null;

@@ -46,7 +46,7 @@ interface Bar {
   readonly height: number;
   readonly kind: keyof typeof TIMELINE_COLOURS;
   /** The tooltip. */
-  readonly text: string;
+  readonly tooltip: string;
   /** Alternative labels, in order of preference. The first that fits in the bar is drawn. */
   readonly labels: readonly string[];
 }
@@ -85,23 +85,23 @@ export function timelineChart(run: RunSummary): string {
   ]);
 }
 
-function roleLabels({ role, term }: RolePeriod): Pick<Bar, "kind" | "text" | "labels"> {
+function roleLabels({ role, term }: RolePeriod): Pick<Bar, "kind" | "tooltip" | "labels"> {
   if (term === null) {
-    const text = role === "down" ? role : "no reply";
-    return { kind: "down or not replying", text, labels: [text] };
+    const tooltip = role === "down" ? role : "no reply";
+    return { kind: "down or not replying", tooltip, labels: [tooltip] };
   }
   const kind = role === "leader" || role === "follower" ? role : "asks for votes";
   const name = role === "preCandidate" ? "asks for pre-votes" : role;
-  const text = `${name}, term ${term}`;
-  return { kind, text, labels: [text, `term ${term}`] };
+  const tooltip = `${name}, term ${term}`;
+  return { kind, tooltip, labels: [tooltip, `term ${term}`] };
 }
 
-function drawBar(run: RunSummary, { fromMs, toMs, y, height, kind, text, labels }: Bar): string {
+function drawBar(run: RunSummary, { fromMs, toMs, y, height, kind, tooltip, labels }: Bar): string {
   const x = xOf(run, fromMs);
   const width = Math.max(1, xOf(run, toMs) - x);
   const label = labels.find(({ length }) => CHARACTER_WIDTH * length + 4 < width);
   const textColour = kind === "down or not replying" ? "#fff" : "#000";
-  const rectangle = `<rect x="${x}" y="${y}" width="${width}" height="${height}" fill="${TIMELINE_COLOURS[kind]}" stroke="#fff" stroke-width="${width > 2 ? 0.5 : 0}"><title>${escapeMarkup(text)}</title></rect>`;
+  const rectangle = `<rect x="${x}" y="${y}" width="${width}" height="${height}" fill="${TIMELINE_COLOURS[kind]}" stroke="#fff" stroke-width="${width > 2 ? 0.5 : 0}"><title>${escapeMarkup(tooltip)}</title></rect>`;
   if (label === undefined) return rectangle;
   return `${rectangle}<text x="${x + 4}" y="${y + height / 2 + 4}" fill="${textColour}">${escapeMarkup(label)}</text>`;
 }

@@ -160,13 +160,13 @@ function roleBadgeMarkup(
  */
 function stepMarkup(
   layout: Layout,
-  { step, arrows, changes, lane }: SequenceStep,
+  { step, arrows, roleOrTermChanges, lane }: SequenceStep,
   stepNumber: number,
   top: number,
 ): { readonly markup: string; readonly height: number } {
   const parts: string[] = [];
   let y = top;
-  const addBadges = (shown: typeof changes): void => {
+  const addBadges = (shown: typeof roleOrTermChanges): void => {
     const widthMax = shown.length > 1 ? layout.laneWidth - 2 : Infinity;
     parts.push(
       ...shown.map((change) =>
@@ -175,12 +175,12 @@ function stepMarkup(
     );
     if (shown.length > 0) y += SIZES_PX.badgeHeight;
   };
-  addBadges(changes.filter((change) => change.lane === arrows[0]?.from));
+  addBadges(roleOrTermChanges.filter((change) => change.lane === arrows[0]?.from));
   for (const arrow of arrows) {
     parts.push(arrowMarkup(layout, arrow, y + SIZES_PX.arrowHeight - 9));
     y += SIZES_PX.arrowHeight;
   }
-  addBadges(changes.filter((change) => change.lane !== arrows[0]?.from));
+  addBadges(roleOrTermChanges.filter((change) => change.lane !== arrows[0]?.from));
   if (y === top && lane >= 0) {
     parts.push(`<circle cx="${laneX(layout, lane)}" cy="${top + 12}" r="4"/>`);
   }

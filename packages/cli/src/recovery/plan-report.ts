@@ -47,7 +47,7 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
       : "Nothing was changed. To recover, run:",
   );
   if (printer.format !== "json") printer.bytes(`  ${nextCommand}\n`);
-  printer.document("RecoveryPlan", {
+  printer.printJsonDocument("RecoveryPlan", {
     clusterId,
     plan: plan.id,
     source: log.id,

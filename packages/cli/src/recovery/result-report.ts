@@ -56,7 +56,7 @@ export function printResult(
   for (const step of isLocal ? formatForPasting(nextCommands) : nextCommands) {
     printer.line(`  ${step}`);
   }
-  printer.document("RecoveryResult", {
+  printer.printJsonDocument("RecoveryResult", {
     clusterId,
     plan: plan.id,
     recovered: copy !== null,

@@ -20,7 +20,7 @@ interface TargetConnection {
   readonly settings: ConnectionSettings;
   readonly targetFields: Pick<
     Target,
-    "clusterKey" | "clusterId" | "members" | "isAutoJoin" | "credentialsSource"
+    "clusterKeyPath" | "clusterId" | "members" | "isAutoJoin" | "credentialsSource"
   >;
 }
 
@@ -65,10 +65,10 @@ function targetFieldsFrom(
   cluster: LocalCluster | null,
   config: DaemonConfig | null,
 ): TargetConnection["targetFields"] {
-  const clusterKey = config?.clusterKey ?? cluster?.keyPath ?? null;
+  const clusterKeyPath = config?.clusterKey ?? cluster?.keyPath ?? null;
   const clusterId = cluster?.file.clusterId ?? config?.clusterId ?? null;
   return {
-    ...(clusterKey === null ? {} : { clusterKey }),
+    ...(clusterKeyPath === null ? {} : { clusterKeyPath }),
     ...(clusterId === null ? {} : { clusterId }),
     ...(config === null ? {} : { members: config.members, isAutoJoin: config.isAutoJoin }),
   };
@@ -124,7 +124,7 @@ export class AccessFiles {
     const targetFields = {
       ...(credentials.clusterId === null ? {} : { clusterId: credentials.clusterId }),
       ...details,
-      ...(path !== null && isClusterKey(credentials) ? { clusterKey: path } : {}),
+      ...(path !== null && isClusterKey(credentials) ? { clusterKeyPath: path } : {}),
       credentialsSource: `from ${credentialsSource.source}`,
     };
     return { settings: this.#settingsWithLogin(path ?? credentials), targetFields };

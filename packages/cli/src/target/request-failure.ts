@@ -164,7 +164,7 @@ function failureMessage(
   report: ClusterReport,
 ): string {
   const waited = `waited ${formatDuration(failedRequest.tookMs)}`;
-  const { up, size, quorum } = report;
+  const { upVoterCount, voterCount, quorum } = report;
   switch (reason) {
     case "unreachable":
       return `no node can be reached at ${failedRequest.target.endpoints.join(", ")}`;
@@ -182,8 +182,8 @@ function failureMessage(
       if (isRecovering(report.nodes)) return `a recovery has not finished (${waited})`;
       if (report.health === "waiting") return `the nodes have no data yet (${waited})`;
       if (report.health === "unreachable") return `no node has replied (${waited})`;
-      return up < quorum
-        ? `no leader: ${up} of ${size} nodes answer, ${quorum} ${quorum === 1 ? "is" : "are"} needed to commit (${waited})`
+      return upVoterCount < quorum
+        ? `no leader: ${upVoterCount} of ${voterCount} nodes answer, ${quorum} ${quorum === 1 ? "is" : "are"} needed to commit (${waited})`
         : `no leader accepted the request (${waited}): ${failedRequest.error.message}`;
     default:
       return failedRequest.error.message;

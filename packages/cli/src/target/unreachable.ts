@@ -22,7 +22,7 @@ export function newUserSuggestions({ endpointsSource }: Target): string[] {
  */
 function denialError(target: Target, { nodes, health }: ClusterReport): CommandError | null {
   const [denial] = nodes.flatMap(({ answer }) =>
-    answer.kind === "unreachable" ? (answer.denial ?? []) : [],
+    answer.kind === "unreachable" ? (answer.authError ?? []) : [],
   );
   return health === "unreachable" && denial !== undefined ? explainDenial(denial, target) : null;
 }
@@ -34,7 +34,7 @@ export function throwIfDenied(target: Target, report: ClusterReport): void {
 }
 
 export function hasDeniedAccess({ answer }: NodeReport): boolean {
-  return answer.kind === "unreachable" && answer.denial !== undefined;
+  return answer.kind === "unreachable" && answer.authError !== undefined;
 }
 
 /** Builds the error to report when a command needed a reply from at least one member, and got none. */

@@ -88,7 +88,7 @@ export class ExportFile implements ExportSink {
   }
 
   /** The file that holds the lines until the export is complete. */
-  get path(): string {
+  get temporaryPath(): string {
     return this.#partialPath ?? this.#finalPath;
   }
 

@@ -6,9 +6,9 @@ import type { KeyValue } from "@quorate/wire";
 interface KeyWrites {
   revision: number;
   /** The value of the newest acknowledged write. Null if that write was a delete. */
-  value: string | null;
+  lastAcknowledgedValue: string | null;
   /** The values of writes whose outcome is unknown. */
-  readonly unknownValues: Set<string>;
+  readonly unknownOutcomeValues: Set<string>;
   hasUnknownDelete: boolean;
 }
 
@@ -37,14 +37,14 @@ export class Acknowledged {
     const keyWrites = this.#writesFor(key);
     if (revision <= keyWrites.revision) return;
     keyWrites.revision = revision;
-    keyWrites.value = value;
+    keyWrites.lastAcknowledgedValue = value;
   }
 
   /** Records a write of `value` (null for a delete) that may take effect at any time, or never. */
   unknown(key: string, value: string | null): void {
     const keyWrites = this.#writesFor(key);
     if (value === null) keyWrites.hasUnknownDelete = true;
-    else keyWrites.unknownValues.add(value);
+    else keyWrites.unknownOutcomeValues.add(value);
   }
 
   /** Checks the final state of `key`. Returns null if nothing was lost. */
@@ -60,8 +60,8 @@ export class Acknowledged {
     if (known !== undefined) return known;
     const created = {
       revision: 0,
-      value: null,
-      unknownValues: new Set<string>(),
+      lastAcknowledgedValue: null,
+      unknownOutcomeValues: new Set<string>(),
       hasUnknownDelete: false,
     };
     this.#writesByKey.set(key, created);
@@ -70,23 +70,24 @@ export class Acknowledged {
 }
 
 function explainLoss(keyWrites: KeyWrites, finalRecord: KeyValue | null): string | null {
-  const { revision, value, unknownValues, hasUnknownDelete } = keyWrites;
+  const { revision, lastAcknowledgedValue, unknownOutcomeValues, hasUnknownDelete } = keyWrites;
   if (finalRecord === null) {
-    if (value === null || hasUnknownDelete) return null;
-    return `"${value}" was acknowledged at revision ${revision}, but the key is gone`;
+    if (lastAcknowledgedValue === null || hasUnknownDelete) return null;
+    return `"${lastAcknowledgedValue}" was acknowledged at revision ${revision}, but the key is gone`;
   }
   const text = Buffer.from(finalRecord.value).toString("utf8");
   const actual = `the key has "${text}" from revision ${finalRecord.modRevision}`;
   if (finalRecord.modRevision < revision) {
-    const writeDescription = value === null ? "a delete" : `"${value}"`;
+    const writeDescription =
+      lastAcknowledgedValue === null ? "a delete" : `"${lastAcknowledgedValue}"`;
     return `${writeDescription} was acknowledged at revision ${revision}, but ${actual}`;
   }
   if (finalRecord.modRevision === revision) {
-    return text === value
+    return text === lastAcknowledgedValue
       ? null
-      : `revision ${revision} wrote "${value ?? "nothing"}", but ${actual}`;
+      : `revision ${revision} wrote "${lastAcknowledgedValue ?? "nothing"}", but ${actual}`;
   }
-  return unknownValues.has(text)
+  return unknownOutcomeValues.has(text)
     ? null
     : `${actual}, which matches no acknowledged or indeterminate write`;
 }

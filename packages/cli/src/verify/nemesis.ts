@@ -14,7 +14,7 @@ export interface FaultRecord {
   /** When the fault was injected, measured from the start of the run. */
   readonly atMs: number;
   /** How long the fault lasted; null until it is healed. */
-  heldMs: number | null;
+  durationMs: number | null;
   /**
    * The time from injecting the fault until a write that began after the injection was
    * acknowledged. Null if no such write was acknowledged.
@@ -131,7 +131,7 @@ export class Nemesis {
       kind: kind.name,
       event,
       atMs: beganMs - this.#startedMs,
-      heldMs: null,
+      durationMs: null,
       writesResumedAfterMs: null,
       caughtUpAfterMs: null,
     };
@@ -150,7 +150,7 @@ export class Nemesis {
 
   async #awaitCatchUp(records: readonly FaultRecord[], signal: AbortSignal): Promise<void> {
     const healedMs = performance.now();
-    for (const record of records) record.heldMs = healedMs - this.#startedMs - record.atMs;
+    for (const record of records) record.durationMs = healedMs - this.#startedMs - record.atMs;
     const { monitor } = this.#options.target;
     // Writes never stop, so a node has caught up once it has what was committed at the time of
     // healing.

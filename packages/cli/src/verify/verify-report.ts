@@ -7,11 +7,11 @@ import { jsonCount, type JsonValue } from "../output/json.ts";
 /** The line that is printed when a fault is injected or healed. */
 export function faultLine(record: FaultRecord, stage: "tried" | "healed"): string {
   const { event, kind } = record;
-  const elapsedMs = record.atMs + (stage === "healed" ? (record.heldMs ?? 0) : 0);
+  const elapsedMs = record.atMs + (stage === "healed" ? (record.durationMs ?? 0) : 0);
   const timeLabel = `${(elapsedMs / 1_000).toFixed(1)} s`.padStart(7);
   if (event.kind === "missed") return `${timeLabel}  ${kind} (${event.shape}) missed: ${event.why}`;
   if (stage === "tried") return `${timeLabel}  ${event.text} (${event.proof})`;
-  const faultDuration = formatDuration(record.heldMs ?? 0);
+  const faultDuration = formatDuration(record.durationMs ?? 0);
   const caughtUp =
     record.caughtUpAfterMs === null
       ? "did NOT catch up"
@@ -64,8 +64,8 @@ export function verifyLines(report: VerifyReport, paint: Painter): string[] {
   const lines = [
     `operations  ${counts.operations} in ${formatDuration(workloadMs)}: ${counts.ok} ok ` +
       `(${perSecond}/s), ${counts.failed} failed, ${counts.unknown} unknown`,
-    `writes      ${report.acknowledgedWriteCount} acknowledged on ${report.keys} keys; ` +
-      `longest gap ${formatDuration(report.longestGapMs)}`,
+    `writes      ${report.acknowledgedWriteCount} acknowledged on ${report.keyCount} keys; ` +
+      `longest gap ${formatDuration(report.longestWriteGapMs)}`,
     ...statsByKind(report.faults).map(faultStatsLine),
   ];
   const checkMark = paint("good", "✓");
@@ -117,7 +117,7 @@ function faultFields(record: FaultRecord): JsonValue {
     proof: event.kind === "happened" ? event.proof : null,
     nodes: event.kind === "happened" ? event.nodes : [],
     atUs: microseconds(record.atMs),
-    heldUs: microseconds(record.heldMs),
+    heldUs: microseconds(record.durationMs),
     servedAfterUs: microseconds(record.writesResumedAfterMs),
     levelAfterUs: microseconds(record.caughtUpAfterMs),
   };
@@ -137,9 +137,9 @@ export function verifyFields(report: VerifyReport): Record<string, JsonValue> {
     operations: { ...counts },
     durationUs: microseconds(report.workloadMs),
     acknowledgedWrites: report.acknowledgedWriteCount,
-    keys: report.keys,
+    keys: report.keyCount,
     lost: report.readBack.losses.map(({ key, explanation }) => ({ key, explanation })),
-    longestGapUs: microseconds(report.longestGapMs),
+    longestGapUs: microseconds(report.longestWriteGapMs),
     state: {
       kind: comparison.kind,
       lastApplied: comparison.kind === "equal" ? jsonCount(comparison.lastApplied) : null,

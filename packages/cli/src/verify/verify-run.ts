@@ -47,9 +47,9 @@ export interface VerifyReport extends Evidence {
   /** The number of writes that were acknowledged and had an effect. */
   readonly acknowledgedWriteCount: number;
   /** The number of keys that were used. */
-  readonly keys: number;
+  readonly keyCount: number;
   /** The longest time without an acknowledged write. */
-  readonly longestGapMs: number;
+  readonly longestWriteGapMs: number;
 }
 
 const OPERATION_TIMEOUT_MS = 1_000;
@@ -105,8 +105,15 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
   const checkMs = performance.now() - checkBeganMs;
   if (problems.length === 0) await removeKeys(client, workload.usedKeys);
   const { writes } = workload.acknowledged;
-  const keys = workload.usedKeys.length;
-  return { ...evidence, problems, checkMs, longestGapMs, acknowledgedWriteCount: writes, keys };
+  const keyCount = workload.usedKeys.length;
+  return {
+    ...evidence,
+    problems,
+    checkMs,
+    longestWriteGapMs: longestGapMs,
+    acknowledgedWriteCount: writes,
+    keyCount,
+  };
 }
 
 interface WorkloadRun {
@@ -280,8 +287,8 @@ function findFaultProblems({ requestedFaults, faults }: Evidence): Problem[] {
     const text = `${kind} never happened: ${why ?? "the run ended first"}`;
     return [{ code: "faultMissing", text }];
   });
-  const noRecoveryProblems = faults.flatMap(({ event, heldMs, caughtUpAfterMs }): Problem[] =>
-    event.kind === "happened" && heldMs !== null && caughtUpAfterMs === null
+  const noRecoveryProblems = faults.flatMap(({ event, durationMs, caughtUpAfterMs }): Problem[] =>
+    event.kind === "happened" && durationMs !== null && caughtUpAfterMs === null
       ? [
           {
             code: "notLevel",

@@ -31,7 +31,7 @@ export interface Evidence {
 
 export interface Answer {
   /** True if the problem that the user asked about, such as having no leader, really exists. */
-  readonly isSo: boolean;
+  readonly problemExists: boolean;
   readonly verdict: string;
   /** In the order in which to fix them. */
   readonly causes: readonly Cause[];
@@ -108,14 +108,14 @@ export function whyNoLeader(evidence: Evidence): Answer {
   const leader = leaderIn(evidence);
   if (leader === null) {
     return {
-      isSo: true,
+      problemExists: true,
       verdict: "There is no leader.",
       causes: causes.length > 0 ? causes : [ELECTION_IN_PROGRESS_CAUSE],
       facts,
     };
   }
   if (isCutOffLeader(leader)) {
-    return { isSo: true, verdict: `${cutOffText(leader)}.`, causes, facts };
+    return { problemExists: true, verdict: `${cutOffText(leader)}.`, causes, facts };
   }
   const { nodeId: id, currentTerm: term } = leader;
   const nonFollowers = statusesIn(report)
@@ -127,7 +127,7 @@ export function whyNoLeader(evidence: Evidence): Answer {
   const followerNote =
     nonFollowers.length === 0 ? "" : ` Not following it: ${nonFollowers.join(", ")}.`;
   return {
-    isSo: false,
+    problemExists: false,
     verdict: `There is a leader: ${id}, in term ${term}.${followerNote}${diskWarning}`,
     causes,
     facts,
@@ -151,11 +151,11 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
       .map(({ nodeId }) => nodeId);
     if (divergent.length > 0) {
       const verdict = `Entry ${index} on ${divergent.join(", ")} will never be committed: a different entry, from term ${term}, is committed at that index and will replace it.`;
-      return { isSo: true, verdict, causes, facts };
+      return { problemExists: true, verdict, causes, facts };
     }
     const isCommittedOnAll = statuses.every(({ commitIndex }) => commitIndex >= index);
     const verdict = `${isCommittedOnAll ? "Entry" : "An entry"} ${index} is committed${isCommittedOnAll ? "" : ", but some nodes do not know that yet, or have a different one"}.`;
-    return { isSo: false, verdict, causes: isCommittedOnAll ? [] : causes, facts };
+    return { problemExists: false, verdict, causes: isCommittedOnAll ? [] : causes, facts };
   }
   if (leader === null) {
     const verdict = `No reachable node has committed entry ${index}, and there is no leader to commit it.`;
@@ -163,10 +163,10 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
   }
   if (leader.lastLogIndex < index) {
     const verdict = `The leader ${leader.nodeId} has no entry ${index}: its log ends at ${leader.lastLogIndex}. Any entry that another node has at that index will be replaced.`;
-    return { isSo: true, verdict, causes: [], facts };
+    return { problemExists: true, verdict, causes: [], facts };
   }
   return {
-    isSo: true,
+    problemExists: true,
     verdict: explainMissingQuorum(leader, index, report.quorum),
     causes: [...causes, ...findSlowCauses(report)],
     facts,
@@ -225,7 +225,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
       remedy: "delete keys, or raise the limit on every node",
     };
     return {
-      isSo: true,
+      problemExists: true,
       verdict: "Puts are rejected: the store is full.",
       causes: [storeFullCause, ...causes],
       facts,
@@ -239,7 +239,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
     !canWrite(leader) ||
     tolerableFailures(votingGroups(report.members), writableNodes) < 0;
   return {
-    isSo: isReadOnly,
+    problemExists: isReadOnly,
     verdict: isReadOnly
       ? "Writes block or are rejected: too few nodes can store them."
       : `The cluster is not read-only: ${nodeId} accepts writes.`,
@@ -290,7 +290,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     ? `The cluster runs with --slow, so each message takes ${leader.messageDelayMs} ms.`
     : "No disk or link is slow; quorate doctor also checks for CPU stalls.";
   return {
-    isSo: causes.length > 0,
+    problemExists: causes.length > 0,
     verdict: causes.length > 0 ? latencyText : `${latencyText} ${noCauseText}`,
     causes,
     facts: recentEvents
@@ -361,12 +361,14 @@ function slowLinks(status: NodeStatus, voters: readonly NodeId[]): SlowCause[] {
  * problem found.
  */
 export function diagnose(evidence: Evidence, nowMs: number): Answer {
-  const blocked = [whyNoLeader(evidence), whyReadOnly(evidence)].find(({ isSo }) => isSo);
+  const blocked = [whyNoLeader(evidence), whyReadOnly(evidence)].find(
+    ({ problemExists }) => problemExists,
+  );
   if (blocked !== undefined) return blocked;
-  const { health, reasons, leader, term, up, size } = evidence.report;
+  const { health, reasons, leader, term, upVoterCount, voterCount } = evidence.report;
   const slownessAnswer = whySlow(evidence, nowMs);
   if (health === "healthy") {
-    const state = `${leader?.id} leads term ${term}, and ${up} of ${size} voters are up`;
+    const state = `${leader?.id} leads term ${term}, and ${upVoterCount} of ${voterCount} voters are up`;
     const nonMemberCauses = (evidence.nonMemberHostNotes ?? []).map((text): Cause => ({
       code: "degraded",
       text,
@@ -387,15 +389,15 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
     remedy: "quorate status",
   }));
   return {
-    isSo: true,
+    problemExists: true,
     verdict: `The cluster is ${describeHealth(evidence.report).text}`,
     causes: slownessAnswer.causes.length > 0 ? slownessAnswer.causes : fallbackCauses,
     facts: slownessAnswer.facts,
   };
 }
 
-function headline({ isSo, causes }: Answer): string {
-  if (!isSo) return "Nothing is wrong";
+function headline({ problemExists, causes }: Answer): string {
+  if (!problemExists) return "Nothing is wrong";
   // Past elections do not slow down current writes.
   return causes.every(({ code }) => code === "elections")
     ? "The cluster works now, after several recent elections"

@@ -56,9 +56,9 @@ test("when the CLI uses a load balancer, a node that it cannot connect to direct
     faults: [{ peer: "n1", direction: "to", dropRate: 1, delayMs: 0 }],
   });
   const nodes = [
-    observeNode({ id: address, address, local: null }, { kind: "answered", status }, null),
+    observeNode({ id: address, address, localProcess: null }, { kind: "answered", status }, null),
     ...["n1", "n3"].map((id) =>
-      observeNode({ id, address: addressOf(id), local: null }, { kind: "refused" }, null),
+      observeNode({ id, address: addressOf(id), localProcess: null }, { kind: "refused" }, null),
     ),
   ];
   assert.deepEqual(reportCluster(replaceDirectConnectionErrors(nodes)).reasons, [

@@ -57,7 +57,10 @@ test("cluster status: three up-to-date nodes with a leader are healthy and toler
   const report = reportCluster([LEADER, answered("n2"), answered("n3")]);
   assert.equal(report.health, "healthy");
   assert.equal(report.leader?.id, "n1");
-  assert.deepEqual([report.up, report.size, report.quorum, report.lossesSafe], [3, 3, 2, 1]);
+  assert.deepEqual(
+    [report.upVoterCount, report.voterCount, report.quorum, report.failureTolerance],
+    [3, 3, 2, 1],
+  );
   assert.equal(isSettled(report), true);
   assert.deepEqual(describeHealth(report), {
     sign: "✓",
@@ -75,7 +78,7 @@ test("cluster status: the text shows the leader's term, while the JSON has the h
 
 test("cluster status: when a member is one entry behind, the cluster is healthy but not yet converged", () => {
   const report = reportCluster([LEADER, answered("n2", { commitIndex: 3 }), answered("n3")]);
-  assert.equal(report.nodes[1]?.behind, 1);
+  assert.equal(report.nodes[1]?.commitLag, 1);
   assert.equal(report.health, "healthy");
   assert.equal(isSettled(report), false);
 });
@@ -122,7 +125,7 @@ test("cluster status: if two nodes claim leadership, the node with the lower ter
 test("cluster status: reports 'noQuorum' while a majority is down, even if a node still claims leadership", () => {
   const report = reportCluster([LEADER, unresponsive("n2", "down"), unresponsive("n3", "paused")]);
   assert.equal(report.health, "noQuorum");
-  assert.equal(report.lossesSafe, -1);
+  assert.equal(report.failureTolerance, -1);
   assert.equal(describeMissing(report.nodes), "n2 is down (connection refused), n3 is paused");
   assert.deepEqual(repairCommands(report.nodes), ["quorate start n2", "quorate resume n3"]);
   assert.match(describeHealth(report).text, /1\/3 up, 2 are needed/u);
@@ -177,7 +180,7 @@ test("cluster status: a learner awaiting promotion does not count as a voter, an
   const leader = withFourth("staging", { peers: [peer] });
   const others = ["n2", "n3", "n4"].map((id) => answered(id));
   const report = reportCluster([leader, ...others]);
-  assert.deepEqual([report.size, report.up, report.quorum], [3, 3, 2]);
+  assert.deepEqual([report.voterCount, report.upVoterCount, report.quorum], [3, 3, 2]);
   assert.equal(report.nodes[3]?.memberRole, "staging");
   assert.equal(report.nodes[3]?.note, "catch-up round 2: 2 of 4 entries");
   assert.equal(isSettled(report), false);
@@ -370,9 +373,9 @@ test("cluster status: when a node and the majority reject each other's connectio
 
 test("cluster status: a member is unreachable if a node of another cluster answers at its address", () => {
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { clusterId: "other" })]);
-  assert.deepEqual([report.up, report.size, report.health], [2, 3, "degraded"]);
+  assert.deepEqual([report.upVoterCount, report.voterCount, report.health], [2, 3, "degraded"]);
   assert.deepEqual(report.reasons, [
-    report.mixedClusters,
+    report.mixedClustersWarning,
     "n3 is unreachable: node n3 of cluster other answers at its address",
   ]);
 });
@@ -415,7 +418,7 @@ test("the CLI counts a node as caught up once it has applied what was committed 
 /** A node whose process is running, but is still loading its data and not yet listening. */
 function starting(id: string, percent: number, moves: number): NodeObservation {
   const start = { percent, doing: "loading its snapshot", moves };
-  return { ...unresponsive(id, null), localState: "running", starting: start };
+  return { ...unresponsive(id, null), localState: "running", startProgress: start };
 }
 
 test("cluster status: a node that is loading its data is shown as starting, with no start command suggested", () => {
@@ -457,10 +460,10 @@ test("cluster status: a reachable but lagging voter does not count towards failu
     "degraded: leader n1, term 2. 3/3 up, 1 lagging; tolerates no failure. n3 is not keeping up with the leader.",
   );
   assert.equal(report.nodes[2]?.note, "has acknowledged 2 of 4 entries");
-  const left = ["n1", "n2", "n3"].map((id) => withoutNode(report, id).lossesSafe);
+  const left = ["n1", "n2", "n3"].map((id) => withoutNode(report, id).failureTolerance);
   assert.deepEqual(left, [-1, -1, 0]);
   const leaderless = answered("n3", { leaderId: null });
-  assert.equal(reportCluster([leader, answered("n2"), leaderless]).lossesSafe, 0);
+  assert.equal(reportCluster([leader, answered("n2"), leaderless]).failureTolerance, 0);
 });
 
 test("cluster status: a node whose files were deleted does not count towards the quorum", () => {
@@ -481,9 +484,9 @@ test("cluster status: the cluster tolerates no failure while its two followers c
       }),
       answered("n3", { uptimeMs }),
     ]);
-  const { lossesSafe, reasons } = reportAfter(60_000);
-  assert.deepEqual([lossesSafe, reasons], [0, ["n2 has no connection to n3"]]);
-  assert.equal(reportAfter(100).lossesSafe, 1);
+  const { failureTolerance, reasons } = reportAfter(60_000);
+  assert.deepEqual([failureTolerance, reasons], [0, ["n2 has no connection to n3"]]);
+  assert.equal(reportAfter(100).failureTolerance, 1);
 });
 
 test("cluster status: a snapshot that fails verification degrades the cluster, with a pointer to the runbook", () => {

@@ -78,7 +78,7 @@ test("lost quorum: the report suggests 'quorate recover', not 'member replace'",
 });
 
 test("lost quorum: 'quorate data verify' is suggested for a local node that failed to start", () => {
-  const failed = down("n2", { localState: "down", failedOn: "/data/n2" });
+  const failed = down("n2", { localState: "down", failedStartDataDirectory: "/data/n2" });
   const advice = adviceOf(reportCluster([SURVIVOR, failed, down("n3")]));
   assert.match(advice, /its last start failed; check its data: quorate data verify \/data\/n2/u);
 });
@@ -145,7 +145,7 @@ test("cluster status: reports a stray node as a separate cluster, even if it cla
     answered("n2", IDS, {}),
     answered("n3", IDS, {}),
   ]);
-  assert.match(report.mixedClusters ?? "", /at stray:1 versus/u);
+  assert.match(report.mixedClustersWarning ?? "", /at stray:1 versus/u);
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
@@ -155,10 +155,10 @@ test("cluster status: reports a separate cluster when two wiped nodes elect thei
   const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });
   const rebuilt = ["n1", "n2"].map((id) => answered(id, IDS, { origin: null, leaderId: "n1" }));
   const report = reportCluster([...rebuilt, old]);
-  assert.match(report.mixedClusters ?? "", /different clusters/u);
+  assert.match(report.mixedClustersWarning ?? "", /different clusters/u);
   assert.doesNotMatch(adviceOf(report), /member replace/u);
   const wiped = answered("n1", IDS, { ...LEADERLESS, origin: null });
-  assert.equal(reportCluster([wiped, old]).mixedClusters, undefined);
+  assert.equal(reportCluster([wiped, old]).mixedClustersWarning, undefined);
 });
 
 test("mixed clusters: after a restore, the CLI warns if the original cluster still has a leader", () => {

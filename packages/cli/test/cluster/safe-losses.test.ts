@@ -57,7 +57,7 @@ test("during joint consensus, failure tolerance also requires a majority of the 
     member("n4", { incoming: true }),
   ];
   const whole = reportOf({ n1: { members }, n2: { members }, n3: { members }, n4: { members } });
-  assert.equal(whole.lossesSafe, 1);
+  assert.equal(whole.failureTolerance, 1);
   const { verdict } = whyNotCommitted({ report: whole, events: new Map() }, 1046);
   assert.match(verdict, /a majority of both the old and the new voters/u);
   const weak = withoutNode(whole, "n3");
@@ -76,5 +76,5 @@ test("a three-node cluster is reported as tolerating no failure if a disk is ful
     "3/3 up, 1 out of space; tolerates no failure",
   );
   const faults = [{ peer: "n3", direction: "to", dropRate: 1, delayMs: 0 }] as const;
-  assert.equal(reportOf({ n1: { faults }, n2: {}, n3: {} }).lossesSafe, 0);
+  assert.equal(reportOf({ n1: { faults }, n2: {}, n3: {} }).failureTolerance, 0);
 });

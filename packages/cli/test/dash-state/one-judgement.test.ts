@@ -110,7 +110,7 @@ function localOf(made: Plan, at: number, there: ProbeResult): LocalNodeReport {
     address: addressOf(node),
     state: isDown ? "down" : state === "paused" ? "paused" : "running",
     pid: isDown ? null : pid,
-    run: { ...noted, startedAt: "", lastExit: null },
+    latestRun: { ...noted, startedAt: "", lastExit: null },
     dataLost: isDown && state === "lost",
   });
 }
@@ -120,10 +120,10 @@ function buildCluster(made: Plan): GeneratedCluster {
   const there = new Map(ids.map((node, at) => [addressOf(node), probeResultAt(made, at)]));
   const known = ids.map((node, at): KnownNode => {
     const address = addressOf(node);
-    if (made.processes === "elsewhere") return { id: address, address, local: null };
-    const local = localOf(made, at, there.get(address) ?? assert.fail());
-    if (local.state === "paused") there.set(address, failure("silent", address));
-    return { id: node, address, local };
+    if (made.processes === "elsewhere") return { id: address, address, localProcess: null };
+    const localProcess = localOf(made, at, there.get(address) ?? assert.fail());
+    if (localProcess.state === "paused") there.set(address, failure("silent", address));
+    return { id: node, address, localProcess };
   });
   return { known, there };
 }
@@ -162,7 +162,9 @@ async function dashboardSummary({ known, there }: GeneratedCluster) {
     (input) => (state = reduce(state, input, (atMs += 1))),
     false,
   );
-  const local = known.flatMap((node) => (node.local === null ? [] : [asLocalNode(node.local)]));
+  const local = known.flatMap((node) =>
+    node.localProcess === null ? [] : [asLocalNode(node.localProcess)],
+  );
   state = reduce(state, { kind: "local", nodes: local }, atMs);
   for (const { address } of known) streams.follow(address, null);
   await nextTurn();
@@ -302,7 +304,7 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
 for (const [title, nodes, expected] of STORES) {
   test(`status and the dashboard: ${title}`, async () => {
     const ids = IDS.slice(0, nodes.length);
-    const known = ids.map((node) => ({ id: node, address: addressOf(node), local: null }));
+    const known = ids.map((node) => ({ id: node, address: addressOf(node), localProcess: null }));
     const there = new Map<string, ProbeResult>();
     for (const [at, node] of ids.entries()) {
       const told = nodes[at] ?? null;

@@ -50,7 +50,7 @@ describe("dashboard view: cluster health", () => {
   // Rules: S32
   it("the number of tolerated failures is the number of live voters minus the quorum (Raft §5.3)", () => {
     const cluster = SyntheticCluster.healthy(["n1", "n2", "n3", "n4", "n5"]);
-    const safe = () => cluster.view().report.lossesSafe;
+    const safe = () => cluster.view().report.failureTolerance;
     const seen = [safe()];
     for (const id of ["n5", "n4", "n3"]) {
       cluster.refuse(id);
@@ -115,7 +115,10 @@ describe("dashboard view: node rows", () => {
     const node = { id: "n3", address: addressOf("n3"), state: "running", pid: 7 } as const;
     cluster.input({ kind: "local", nodes: [{ ...node, starting }] });
     const row = rowOf(cluster, "n3");
-    assert.deepEqual([row.condition, row.note], ["starting", "43 %: loading its snapshot"]);
+    assert.deepEqual(
+      [row.condition, row.unavailabilityNote],
+      ["starting", "43 %: loading its snapshot"],
+    );
     cluster.report(["n3"]);
     assert.equal(rowOf(cluster, "n3").condition, "follower", "it answers: that is newer");
   });
@@ -141,7 +144,7 @@ describe("dashboard view: node rows", () => {
       }));
       cluster.report(THREE, { members });
       assert.equal(rowOf(cluster, "n3").condition, role);
-      assert.equal(cluster.view().report.size, 2);
+      assert.equal(cluster.view().report.voterCount, 2);
     }
   });
 
@@ -156,7 +159,7 @@ describe("dashboard view: node rows", () => {
     cluster.report(THREE, { members });
     cluster.report(["n3"], { retired: true, members });
     assert.equal(rowOf(cluster, "n3").condition, "retired");
-    assert.equal(cluster.view().report.size, 2);
+    assert.equal(cluster.view().report.voterCount, 2);
   });
 });
 

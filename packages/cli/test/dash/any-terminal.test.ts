@@ -71,7 +71,7 @@ function assertWhole(text: string): void {
 
 /** Every page and prompt, with `text` wherever a user or a node can put some. */
 function screensWith(text: string): ScreenModel[] {
-  const { cluster, press } = driven({ clusterName: text, greeting: text });
+  const { cluster, press } = driven({ clusterName: text, initialStatusText: text });
   const entry = { index: 1047, term: 7, kind: "put", text: `put ${text}` };
   const keyBytes = Buffer.from(text);
   cluster.report(["n1"], { dataDirectory: text });

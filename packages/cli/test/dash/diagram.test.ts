@@ -51,7 +51,7 @@ it("diagram: a label never takes the place of an arrowhead", () => {
     const canvas = new Canvas(30, 1);
     const labels = ["20/s 0.4ms", "20/s"];
     labelLinks(canvas, [
-      { path, to: left, towards, labels, rank: 1, stroke: "solid", tone: "good" },
+      { path, to: left, arrowTarget: towards, labels, zIndex: 1, stroke: "solid", tone: "good" },
     ]);
     assert.match(canvas.lines(createPaint("none")).join(""), /◄/u, `a gap of ${gap}`);
   }

@@ -121,7 +121,7 @@ describe("the dashboard's live cluster diagram", () => {
     for (const id of FIVE) cluster.report([id], { members, faults: linkFaultsForNode(id, CUTS) });
     const { nodes, partitionSides } = sceneIn(cluster);
     assert.deepEqual(
-      nodes.map(({ member }) => member),
+      nodes.map(({ membership }) => membership),
       ["leaving", "voter", "joining", "joining", "learner"],
     );
     assert.deepEqual(

@@ -19,7 +19,7 @@ class LiveViewFixture {
   );
   readonly dash = driven({
     traces: this.traces,
-    expireTimer: (address) =>
+    expireElectionTimer: (address) =>
       Promise.resolve(this.real.input(`n${address.at(-1)}`, (core) => core.expireTimer())),
   });
 
@@ -63,8 +63,9 @@ class LiveViewFixture {
       traces.poll(dash.cluster.state);
       await setImmediate();
     }
-    const { scene, sentence, problem } = dash.press().liveFrame ?? assert.fail("no live view");
-    if (problem !== null) throw new Error(problem);
+    const { scene, sentence, missingMessagesNotice } =
+      dash.press().liveFrame ?? assert.fail("no live view");
+    if (missingMessagesNotice !== null) throw new Error(missingMessagesNotice);
     const { messages, nodes } = scene;
     const labels = [...new Set(messages.map(({ label }) => label))];
     return { sentence, nodes, messages, labels, screen: dash.screen() };
@@ -117,7 +118,7 @@ test("live view: shows a write being replicated, committed and applied, step by 
   for (const ms of [300, 500, 500, 500]) {
     const { labels, nodes } = await watched.pass(ms);
     const copies = nodes.flatMap(
-      ({ internals }) => internals?.log.find(({ name }) => name === "x=1") ?? [],
+      ({ internals }) => internals?.log.find(({ commandText }) => commandText === "x=1") ?? [],
     );
     const cells = ["stored", "applied"].map(
       (wanted) => copies.filter(({ stage }) => stage === wanted).length,
@@ -305,7 +306,7 @@ test("live view: without --slow, the dashboard requests no traces and draws no a
 test("live view: pressing o expires the selected node's election timer", () => {
   const expired: string[] = [];
   const { cluster, press } = driven({
-    expireTimer: (address) => Promise.resolve(void expired.push(address)),
+    expireElectionTimer: (address) => Promise.resolve(void expired.push(address)),
   });
   cluster.report(cluster.ids, { messageDelayMs: 500 });
   press("down", "o");

@@ -33,11 +33,11 @@ function withLog(
   const before = more.snapshot?.index ?? 0;
   const log = entries.map((entry, at): SceneEntry => ({
     index: before + at + 1,
-    name: null,
+    commandText: null,
     stage: before + at < commitIndex ? "applied" : "stored",
     ...(typeof entry === "number" ? { term: entry, kind: "bare" } : entry),
   }));
-  const internals = { log, timer: null, tally: null, ...more };
+  const internals = { log, electionTimer: null, tally: null, ...more };
   return { lastIndex: before + log.length, commitIndex, internals };
 }
 
@@ -78,15 +78,15 @@ const START: Entry[] = [
   { term: 6, kind: "members" },
   { term: 6, kind: "noop" },
   { term: 6 },
-  { term: 6, name: "x=1" },
+  { term: 6, commandText: "x=1" },
 ];
 const RETRIED: Entry[] = [
   ...START,
   { term: 7, kind: "noop" },
-  { term: 7, name: "x=1", stage: "duplicate" },
+  { term: 7, commandText: "x=1", stage: "duplicate" },
 ];
 const JOINT: Entry[] = [...START, { term: 7, kind: "joint" }];
-const TIMER = { timer: { leftMs: 7000, longestMs: 12_000 } };
+const TIMER = { electionTimer: { leftMs: 7000, longestMs: 12_000 } };
 
 const PAGES = {
   "figure-7": animatedScene(
@@ -106,7 +106,7 @@ const PAGES = {
       withLog(RETRIED, 6, TIMER),
       withLog(RETRIED, 6, TIMER),
       {
-        ...withLog([...START, { term: 6, name: "x=2" }], 4, {
+        ...withLog([...START, { term: 6, commandText: "x=2" }], 4, {
           tally: { counted: "confirmations", count: 2, needed: 3 },
         }),
         role: "deposedLeader",
@@ -124,8 +124,8 @@ const PAGES = {
   ),
   "far-behind": animatedScene(
     [
-      withLog([{ term: 7, name: "y=2" }], 41, { snapshot: { index: 40, term: 7 } }),
-      withLog([7, { term: 7, name: "y=2" }], 41, { snapshot: { index: 39, term: 7 } }),
+      withLog([{ term: 7, commandText: "y=2" }], 41, { snapshot: { index: 40, term: 7 } }),
+      withLog([7, { term: 7, commandText: "y=2" }], 41, { snapshot: { index: 39, term: 7 } }),
       withLog(START, 4),
     ],
     { messages: [request("n1", "n3", "InstallSnapshot")] },
@@ -143,11 +143,11 @@ const PAGES = {
       }),
       withLog(JOINT, 4),
       withLog(START, 4),
-      { ...withLog(START, 4), member: "joining" },
-      { ...withLog(START, 4), member: "joining" },
+      { ...withLog(START, 4), membership: "joining" },
+      { ...withLog(START, 4), membership: "joining" },
     ],
     {
-      joint: { old: ["n1", "n2", "n3"], new: ["n1", "n2", "n3", "n4", "n5"] },
+      jointConfig: { old: ["n1", "n2", "n3"], new: ["n1", "n2", "n3", "n4", "n5"] },
       messages: ["n3", "n4", "n5"].map((id) => request("n1", id, "AppendEntries")),
     },
   ),
@@ -181,7 +181,7 @@ test("dashboard log view: a client's write stays visible even if later internal 
 test("log grid: only an applied write has a check mark", () => {
   const stages = ["applied", "duplicate", "refused", "committed", "stored"] as const;
   const cells = stages.map((stage) => {
-    const node = withLog([{ term: 7, name: "x=1", stage }], stage === "stored" ? 0 : 1);
+    const node = withLog([{ term: 7, commandText: "x=1", stage }], stage === "stored" ? 0 : 1);
     return /[│┃] 7 (.*?) [│┃]/u.exec(rowOf(animatedScene([node]), "n1"))?.[1];
   });
   assert.deepEqual(cells, ["x=1✓", "x=1 skipped", "x=1 refused", "x=1", "(x=1)"]);
@@ -232,7 +232,10 @@ test("live view: random cluster states fit random screen sizes, with the caption
     columns: fc.integer({ min: 60, max: 160 }),
     rows: fc.integer({ min: 6, max: 50 }),
   });
-  const entry = fc.record({ term: fc.nat(200), name: fc.constantFrom(null, "x=1", "诗=床前") });
+  const entry = fc.record({
+    term: fc.nat(200),
+    commandText: fc.constantFrom(null, "x=1", "诗=床前"),
+  });
   const logs = fc.array(fc.array(entry, { maxLength: 40, size: "max" }), { maxLength: 9 });
   fc.assert(
     fc.property(anyScene, logs, sizes, (scene, entries, size) => {

@@ -10,7 +10,7 @@ export function sceneOf(
   const nodes = ids.map((id, at): SceneNode => ({
     id,
     role: at === 0 ? "leader" : "follower",
-    member: "voter",
+    membership: "voter",
     term: 7,
     votedFor: "n1",
     votes: null,
@@ -90,10 +90,10 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   ),
   joint: sceneOf(9, {
     n5: { role: "paused", ...UNTIMED },
-    n6: { member: "leaving" },
-    n7: { member: "joining" },
-    n8: { member: "learner", ...UNTIMED },
-    n9: { member: "learner", ...UNTIMED },
+    n6: { membership: "leaving" },
+    n7: { membership: "joining" },
+    n8: { membership: "learner", ...UNTIMED },
+    n9: { membership: "learner", ...UNTIMED },
   }),
   write: {
     ...sceneOf(3),
@@ -122,7 +122,7 @@ function anyNode(id: string, ids: readonly string[]): fc.Arbitrary<SceneNode> {
       "paused",
       "unknown",
     ),
-    member: fc.constantFrom("voter", "learner", "joining", "leaving"),
+    membership: fc.constantFrom("voter", "learner", "joining", "leaving"),
     term: anyNumber,
     votedFor: fc.constantFrom(null, ...ids),
     votes: fc.option(fc.record({ from: fc.subarray([...ids]), needed: fc.nat(5) }), { freq: 2 }),

@@ -44,7 +44,12 @@ export class SimulatedElections {
     this.#random = random;
     const logs = Object.fromEntries(ids.map((id) => [id, []]));
     const randomBelow = (max: number): number => random.below(max);
-    this.#cluster = new Cluster({ logs, randomBelow, diskPace: "atOnce", isChecked: false });
+    this.#cluster = new Cluster({
+      logs,
+      randomBelow,
+      diskWriteTiming: "atOnce",
+      checksInvariants: false,
+    });
     for (const id of ids) this.#observe(id);
   }
 
@@ -128,7 +133,7 @@ export class SimulatedElections {
       nodeId: node,
       clock: new SimClock(),
       view,
-      persistSlowMs: Infinity,
+      slowPersistThresholdMs: Infinity,
       emit: (draft) => {
         if (draft.kind === "committed") return;
         sequence += 1;

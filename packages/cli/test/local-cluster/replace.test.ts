@@ -19,7 +19,10 @@ const CLUSTER: ClusterFile = {
 };
 
 test("up --fresh: reuses the old cluster's base port unless a flag overrides it", () => {
-  assert.partialDeepStrictEqual(inheritSettings(CLUSTER, NO_FLAGS), { basePort: 7201, etcd: 7301 });
+  assert.partialDeepStrictEqual(inheritSettings(CLUSTER, NO_FLAGS), {
+    basePort: 7201,
+    etcdPort: 7301,
+  });
   const moved = inheritSettings(CLUSTER, { ...NO_FLAGS, basePort: 8001 });
-  assert.partialDeepStrictEqual(moved, { basePort: 8001, etcd: 7301 });
+  assert.partialDeepStrictEqual(moved, { basePort: 8001, etcdPort: 7301 });
 });

@@ -20,7 +20,7 @@ import { localNode } from "./stored-folders.ts";
 function runningNode(context: TestContext, id: string, told: string | null): LocalNodeReport {
   const dataDirectory = temporaryFolder(context);
   if (told !== null) writeFileSync(join(dataDirectory, "starting.json"), told);
-  const run = {
+  const latestRun = {
     pid: 77,
     startTime: "1",
     bootId: null,
@@ -29,7 +29,7 @@ function runningNode(context: TestContext, id: string, told: string | null): Loc
     startedAt: "2026-01-01T00:00:00.000Z",
     lastExit: null,
   };
-  return localNode({ id, run, dataDirectory });
+  return localNode({ id, latestRun, dataDirectory });
 }
 
 const at = (percent: number, pid = 77): string =>
@@ -47,8 +47,11 @@ test("start progress: the progress file is ignored unless it is valid and from t
 test("a node that does not reply is shown as 'starting', unless it has already replied since it was launched", (context) => {
   const node = runningNode(context, "n1", null);
   assert.equal(inferStartProgress(node, null)?.percent, 0);
-  assert.ok(node.run !== null);
-  assert.equal(inferStartProgress({ ...node, run: { ...node.run, bootId: "b" } }, null), null);
+  assert.ok(node.latestRun !== null);
+  assert.equal(
+    inferStartProgress({ ...node, latestRun: { ...node.latestRun, bootId: "b" } }, null),
+    null,
+  );
 });
 
 test("start progress: shows each node's percentage when two nodes are starting, and a summary when six are", (context) => {

@@ -56,7 +56,7 @@ export function asFirstRelease(stateRoot: string, name: string): void {
 
 /** The report of node n1, whose process runs. */
 export function localNode(changes: Partial<LocalNodeReport>): LocalNodeReport {
-  const process = { state: "running", pid: 77, run: null, pidRecycled: false } as const;
-  const data = { dataLost: false, trouble: null, dataDirectory: "/nowhere", logPath: "" };
+  const process = { state: "running", pid: 77, latestRun: null, pidRecycled: false } as const;
+  const data = { dataLost: false, folderProblem: null, dataDirectory: "/nowhere", logPath: "" };
   return { id: "n1", address: "127.0.0.1:1", port: 1, ...process, ...data, ...changes };
 }

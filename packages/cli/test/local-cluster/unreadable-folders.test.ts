@@ -51,7 +51,7 @@ test("a node's data without read permission is reported as unreadable, not as lo
   const cluster = LocalCluster.open(stateRoot, "demo");
   const report = withoutRights(data, [], () => cluster?.node("n1"));
   assert.deepEqual([report?.dataLost, report?.state], [false, "down"]);
-  assert.match(report?.trouble ?? "", /cannot be read: EACCES/u);
+  assert.match(report?.folderProblem ?? "", /cannot be read: EACCES/u);
 });
 
 test("files created under sudo in a user's folder are owned by that user", (context) => {

@@ -78,7 +78,7 @@ test("-o json: prints one document instead of lines and tables", () => {
   const { printer, stdout } = printerOn(false, "json");
   printer.line("OK");
   printer.table(TABLE);
-  printer.document("PutResult", { revision: jsonCount(2 ** 53 - 1), created: true });
+  printer.printJsonDocument("PutResult", { revision: jsonCount(2 ** 53 - 1), created: true });
   assert.deepEqual(JSON.parse(stdout.text), {
     apiVersion: "quorate/v1",
     kind: "PutResult",

@@ -29,7 +29,7 @@ function depose(real: TracedCluster): void {
   const leader = real.settle();
   const { cluster, random } = real;
   const other = real.running.find((id) => id !== leader) ?? leader;
-  if (random.chance(0.4)) cluster.block(leader, other);
+  if (random.chance(0.4)) cluster.blockLink(leader, other);
   real.write(leader);
   real.run(random.below(30));
   const how = random.below(3);
@@ -121,7 +121,7 @@ test("election replay: shows no reason for a refused vote if the voter's trace i
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   const [behind = "", ahead = ""] = real.running.filter((id) => id !== leader);
-  real.cluster.block(leader, behind);
+  real.cluster.blockLink(leader, behind);
   real.write(leader);
   real.run(20);
   real.kill(leader);
@@ -141,7 +141,7 @@ test("election replay: shows no reason for a refused vote if the voter's trace i
 test("election replay: omits its explanations if the Raft core cannot reproduce the trace", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
-  real.cluster.block(leader, real.running.find((id) => id !== leader) ?? "");
+  real.cluster.blockLink(leader, real.running.find((id) => id !== leader) ?? "");
   real.write(leader);
   real.run(20);
   real.kill(leader);
@@ -184,7 +184,7 @@ test("election replay: omits failed pre-votes from before the leader died", () =
   const real = new TracedCluster({ seed: 2, size: 3 });
   const leader = real.settle();
   const [cut = ""] = real.running.filter((id) => id !== leader);
-  real.cluster.block(leader, cut);
+  real.cluster.blockLink(leader, cut);
   real.run(600);
   assert.ok(
     real.deliveries.some(
@@ -230,11 +230,11 @@ test("sequence diagram: each node's column starts with the role that the node ha
   real.run(1000);
   const others = real.running.filter((id) => id !== leader);
   const { lanes, steps } = buildSequence(lastWon(real.read(others)));
-  const { step, lane, changes } = steps[0] ?? assert.fail("no steps");
+  const { step, lane, roleOrTermChanges } = steps[0] ?? assert.fail("no steps");
   assert.match(step.sentence, /starts a pre-vote/u);
   assert.equal(lanes[lane]?.initialState?.role, "follower");
   assert.deepEqual(
-    changes.map(({ state }) => state.role),
+    roleOrTermChanges.map(({ state }) => state.role),
     ["preCandidate"],
   );
 });

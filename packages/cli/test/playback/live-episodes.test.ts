@@ -40,7 +40,7 @@ class EpisodesFixture {
         this.reads += 1;
         const id = `n${address.slice(-1)}`;
         const trace = real.traces.get(id) ?? assert.fail(id);
-        return this.intercept(id) ?? trace.page(after?.bootId ?? null, after?.position ?? 0);
+        return this.intercept(id) ?? trace.readPage(after?.bootId ?? null, after?.position ?? 0);
       },
       cluster: () => this.dash.state,
       nowMs: () => real.nowMs,
@@ -160,9 +160,9 @@ test("dashboard: can still replay the last election after hundreds of writes hav
     [],
   );
   const trace = real.traces.get(leader) ?? assert.fail(leader);
-  const pages = [trace.page(FROM_ELECTION.bootId, 0)];
+  const pages = [trace.readPage(FROM_ELECTION.bootId, 0)];
   for (let page = pages[0]; page?.hasMore === true && pages.length < 20; page = pages.at(-1)) {
-    pages.push(trace.page(page.bootId, page.position));
+    pages.push(trace.readPage(page.bootId, page.position));
   }
   assert.ok(pages.length <= 6, "at most two segments are kept beside the four of the ring");
   assert.equal(pages.filter(({ isFresh }) => isFresh).length, 2, "the reader is told of the gap");
@@ -195,7 +195,7 @@ test("dashboard: explains why it could not fetch a node's trace", async () => {
   const [refusing = "", balanced = ""] = real.running.filter((id) => id !== leader);
   const watched = new EpisodesFixture(real);
   watched.intercept = (id) => {
-    if (id !== refusing) return real.traces.get(leader)?.page(null, 0);
+    if (id !== refusing) return real.traces.get(leader)?.readPage(null, 0);
     throw new RequestError("invalid", "notApplied", { message: "this node keeps no trace" });
   };
   assert.deepEqual(

@@ -11,7 +11,7 @@ function absenceOfN1(traced: string[]) {
   const state = {
     report: { nodes: [{ id: "n1", address: "a1", health: "down" }] },
     links: new Map([["a1", { status, lostAtMs: 1020 }]]),
-    local: [],
+    localNodes: [],
   };
   outages.observeCluster(state as unknown as ClusterState, 1100);
   const step = { message: { from: "n1", to: "n2" }, states: new Map(traced.map((id) => [id, {}])) };
@@ -27,15 +27,19 @@ test("election replay: after a leadership transfer, shows the old leader as down
 
 test("election replay: a killed leader is drawn as killed, even if it first appeared unreachable", () => {
   const outages = new Outages();
-  const note = (health: string, local: object[], nowMs: number): void => {
+  const note = (health: string, localNodes: object[], nowMs: number): void => {
     const report = { nodes: [{ id: "n1", address: "a1", health }] };
     const links = new Map([["a1", { status: null, lostAtMs: 1000 }]]);
-    outages.observeCluster({ report, links, local } as unknown as ClusterState, nowMs);
+    outages.observeCluster({ report, links, localNodes } as unknown as ClusterState, nowMs);
   };
   note("unreachable", [], 1005);
   note("down", [], 1100);
   note("down", [{ id: "n1", killedAtMs: 1030 }], 1900);
-  const episode = { atMs: 1002, wonAtMs: 1050, steps: [{ down: ["n1"], states: new Map() }] };
+  const episode = {
+    atMs: 1002,
+    wonAtMs: 1050,
+    steps: [{ presumedDeadLeaders: ["n1"], states: new Map() }],
+  };
   const missing = [{ nodeId: "n1" }, { nodeId: "n2" }];
   const { unavailableNodes, gaps } = outages.withUnavailableNodes({
     ...episode,

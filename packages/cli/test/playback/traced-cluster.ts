@@ -74,7 +74,7 @@ export class TracedCluster {
       logs: Object.fromEntries(ids.map((id) => [id, []])),
       randomBelow: (exclusiveMax) => this.random.below(exclusiveMax),
       voters: ids.slice(0, options.voters),
-      isChecked: false,
+      checksInvariants: false,
       config:
         options.slowMs === undefined
           ? { trailingEntries }
@@ -173,7 +173,8 @@ export class TracedCluster {
     };
     const trace = this.traces.get(id) ?? assert.fail(`${id} has no trace`);
     return {
-      trace: (after) => Promise.resolve(trace.page(after?.bootId ?? null, after?.position ?? 0)),
+      trace: (after) =>
+        Promise.resolve(trace.readPage(after?.bootId ?? null, after?.position ?? 0)),
       log: () => Promise.resolve(log()),
     };
   }

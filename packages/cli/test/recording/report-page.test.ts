@@ -40,7 +40,7 @@ function summaryOfFaults() {
 test("HTML report: each fault appears as one time span, even if several nodes report the fault", async () => {
   const { faults } = await summaryOfFaults();
   assert.deepEqual(
-    faults.map(({ text, fromMs, toMs }) => [text, fromMs - NOON, toMs - NOON]),
+    faults.map(({ tooltip, fromMs, toMs }) => [tooltip, fromMs - NOON, toMs - NOON]),
     [
       ["partition: {n1} | {n2 n3}", 1_000, 5_000],
       ["n2 has a slow disk (+80 ms)", 5_000, 8_100],

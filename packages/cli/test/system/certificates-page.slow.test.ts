@@ -140,7 +140,7 @@ async function moveToTls(
   for (const node of cluster.nodes) {
     await node.terminate("SIGTERM");
     node.launch({ flags: [`--cluster-key=${operator.copyKeyTo(node)}`] });
-    await node.ready();
+    await node.waitUntilReady();
     await operator.run(wait);
     await plaintext.goesOn();
     if (node.id !== "n1") continue;

@@ -42,19 +42,22 @@ test("with one of three nodes down, membership changes that would lose the quoru
     },
   );
 
-  await context.test("a CLI error mentions that a node is down only if that is why the command failed", async () => {
-    for (const [code, ...command] of [
-      [1, "member", "promote", other],
-      [1, "compact", "999"],
-      [1, "move-leader", "n9"],
-      [7, "put", "k", "1", "--if-rev", "999"],
-    ] as const) {
-      const { stderr } = await quorate.fail(code, ...command);
-      assert.doesNotMatch(stderr, /is down|quorate start/u);
-    }
-    const { stderr } = await quorate.fail(1, "move-leader", down);
-    assert.match(stderr, new RegExp(`${down} did not take over.*\\n.*${down} is down`, "u"));
-  });
+  await context.test(
+    "a CLI error mentions that a node is down only if that is why the command failed",
+    async () => {
+      for (const [code, ...command] of [
+        [1, "member", "promote", other],
+        [1, "compact", "999"],
+        [1, "move-leader", "n9"],
+        [7, "put", "k", "1", "--if-rev", "999"],
+      ] as const) {
+        const { stderr } = await quorate.fail(code, ...command);
+        assert.doesNotMatch(stderr, /is down|quorate start/u);
+      }
+      const { stderr } = await quorate.fail(1, "move-leader", down);
+      assert.match(stderr, new RegExp(`${down} did not take over.*\\n.*${down} is down`, "u"));
+    },
+  );
 
   await context.test(
     "'member remove' and 'remove-node' both refuse to remove a voter that the quorum needs",

@@ -23,9 +23,14 @@ async function loadReleasedCli(programs: ReleasedPrograms): Promise<Program> {
     addAllCommands: unknown;
   };
   return (args, surroundings) => {
-    // The releases have other names for two fields.
-    const { commandPrefix, scriptPath } = surroundings;
-    const released = { ...surroundings, wayIn: commandPrefix, script: scriptPath };
+    // The releases have other names for three members.
+    const { commandPrefix, scriptPath, interrupts } = surroundings;
+    const released = {
+      ...surroundings,
+      wayIn: commandPrefix,
+      script: scriptPath,
+      interrupts: { ...interrupts, claim: () => interrupts.enableGracefulStop() },
+    };
     return runCommandLine(args, released, addAllCommands);
   };
 }
@@ -155,7 +160,7 @@ async function compareJson(
 async function useLibrary(cluster: Daemons, programs: ReleasedPrograms): Promise<void> {
   const ReleasedClient = (await releasedLibrary(programs)).QuorateClient;
   // It has to understand the follower's redirect.
-  const { address } = cluster.otherThan(await cluster.leader());
+  const { address } = cluster.otherThan(await cluster.waitForLeader());
   const client = new ReleasedClient({ endpoints: [address], timeoutMs: 20_000 });
   try {
     const keys = Array.from({ length: 50 }, (_, at) => `key ${at}`);
@@ -172,7 +177,7 @@ async function useLibrary(cluster: Daemons, programs: ReleasedPrograms): Promise
     assert.equal((await client.delete("key 0")).deleted, true);
     assert.equal((await client.delete("key 0")).deleted, false);
     assert.equal((await client.get("key 0")).found, null);
-    await cluster.converged();
+    await cluster.waitForConvergence();
     for (const node of cluster.nodes) {
       const { nodeId, revision, keyCount } = await client.status(node.address);
       assert.deepEqual([nodeId, revision, keyCount], [node.id, 52, 50]);
@@ -196,7 +201,7 @@ async function useTodaysNodes(t: TestContext, programs: ReleasedPrograms): Promi
   assert.deepEqual(await quorate("get", "colour"), { code: 0, printed: "blue\n" });
   assert.equal((await quorate("del", "colour")).code, 0);
   assert.equal((await cluster.client.get("colour")).found, null);
-  await cluster.converged();
+  await cluster.waitForConvergence();
   const { code, printed } = await quorate("status");
   assert.equal(code, 0, printed);
   for (const id of cluster.ids) {

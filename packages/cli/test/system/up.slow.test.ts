@@ -108,15 +108,18 @@ test("the 'up', 'kill' and 'start' commands handle conflicts and failures on a t
     },
   );
 
-  await context.test("kill: if one of the named nodes is not running, the command kills none of them", async () => {
-    await quorate.succeed("kill", "n3");
-    const { stderr } = await quorate.fail(1, "kill", "n1", "n3");
-    assert.match(stderr, /n3 is not running: nothing was signalled/u);
-    assert.equal(quorate.livingProcesses().length, 2);
-    const without = await quorate.fail(8, "kill", "leader", "--wait");
-    assert.match(without.stdout, /^Killed n\d \(leader of term \d+/u);
-    assert.match(without.stderr, /no leader can be elected: 1\/3 up, 2 are needed: no quorum/u);
-  });
+  await context.test(
+    "kill: if one of the named nodes is not running, the command kills none of them",
+    async () => {
+      await quorate.succeed("kill", "n3");
+      const { stderr } = await quorate.fail(1, "kill", "n1", "n3");
+      assert.match(stderr, /n3 is not running: nothing was signalled/u);
+      assert.equal(quorate.livingProcesses().length, 2);
+      const without = await quorate.fail(8, "kill", "leader", "--wait");
+      assert.match(without.stdout, /^Killed n\d \(leader of term \d+/u);
+      assert.match(without.stderr, /no leader can be elected: 1\/3 up, 2 are needed: no quorum/u);
+    },
+  );
 
   await context.test(
     "start: if a node fails to start, the node's own error is printed once",

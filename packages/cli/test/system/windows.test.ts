@@ -32,7 +32,7 @@ test("Windows: the CLI, the daemon and the build script exit with advice to use 
 });
 
 test("Windows: the client library works, and startCluster with daemons advises using WSL", async (t) => {
-  const { address } = await (await Daemons.start(t)).leader();
+  const { address } = await (await Daemons.start(t)).waitForLeader();
   const program = `
     import { QuorateClient } from "quorate/client";
     import { startCluster } from "quorate/node";

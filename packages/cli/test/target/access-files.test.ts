@@ -72,11 +72,11 @@ test("--config supplies the members, the cluster ID and a key path relative to t
     { name: "n2", address: "b.example:2" },
   ];
   assert.deepEqual(
-    [target?.members, target?.clusterId, target?.clusterKey],
+    [target?.members, target?.clusterId, target?.clusterKeyPath],
     [members, "prod", KEY],
   );
-  assert.equal((await choose(["--credentials", KEY])).target?.clusterKey, KEY);
-  assert.equal((await choose(["--credentials", SHOP])).target?.clusterKey, undefined);
+  assert.equal((await choose(["--credentials", KEY])).target?.clusterKeyPath, KEY);
+  assert.equal((await choose(["--credentials", SHOP])).target?.clusterKeyPath, undefined);
 });
 
 test("connection flags take precedence over environment variables", async () => {
@@ -106,7 +106,7 @@ test("connection flags take precedence over environment variables", async () => 
   ];
   for (const [args, variables, rules] of cases) assert.equal(await rulesOf(args, variables), rules);
   const { target } = await choose(["--credentials", OTHER], { QUORATE_CONFIG: CONFIG });
-  assert.deepEqual([target?.clusterId, target?.clusterKey], ["other", undefined]);
+  assert.deepEqual([target?.clusterId, target?.clusterKeyPath], ["other", undefined]);
 });
 
 test("an invalid credentials file or a missing password is a usage error that prints no secret", async () => {

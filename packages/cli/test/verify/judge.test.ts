@@ -28,7 +28,7 @@ const KILLED: FaultRecord = {
   kind: "kill",
   event: { kind: "happened", shape: "leader", nodes: ["n1"], text: "killed n1", proof: "gone" },
   atMs: 1,
-  heldMs: 1,
+  durationMs: 1,
   writesResumedAfterMs: 1,
   caughtUpAfterMs: 1,
 };

@@ -23,13 +23,13 @@ function evidenceOf(changes: Record<string, Partial<NodeStatus>> = {}) {
 
 test("'quorate why': finds no problem in a healthy cluster", () => {
   const well = evidenceOf();
-  for (const { isSo, causes } of [
+  for (const { problemExists, causes } of [
     whyNoLeader(well),
     whyReadOnly(well),
     whySlow(well, NOON),
     whyNotCommitted(well, 1045),
   ]) {
-    assert.deepEqual([isSo, causes], [false, []]);
+    assert.deepEqual([problemExists, causes], [false, []]);
   }
 });
 
@@ -184,8 +184,8 @@ test("'quorate why': the start of an election is listed before the votes, even i
 
 test("'quorate why' without arguments reports the most serious problem", () => {
   const answer = (changes: Record<string, Partial<NodeStatus>>): string => {
-    const { isSo, verdict, causes } = diagnose(evidenceOf(changes), NOON);
-    return `${isSo} ${verdict} ${causes.map(({ code }) => code).join()}`;
+    const { problemExists, verdict, causes } = diagnose(evidenceOf(changes), NOON);
+    return `${problemExists} ${verdict} ${causes.map(({ code }) => code).join()}`;
   };
   const slow = { persistP50Ms: 40 };
   assert.match(answer({}), /^false Nothing is wrong: n2 leads term 7, and 3 of 3 voters are up/u);

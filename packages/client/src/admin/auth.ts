@@ -89,9 +89,9 @@ export class Auth {
   info(options: OrDefault<RequestOptions> = {}): Promise<AccessInfo> {
     return rejectOnThrow(() => {
       const request = callRequest("ReadAccess", {
-        verb: "read of users and roles",
+        operationName: "read of users and roles",
         fields: () => ({}),
-        read: ({ accessRevision, isTlsRequired, isAuthEnabled, users, roles }) => ({
+        extractResult: ({ accessRevision, isTlsRequired, isAuthEnabled, users, roles }) => ({
           accessRevision,
           isTlsRequired,
           isAuthEnabled,
@@ -248,9 +248,9 @@ export class Auth {
   async #change(changes: unknown, passedOptions: PassedOptions): Promise<AuthChangeResult> {
     const validatedChanges = parseChanges(changes);
     const request = callRequest("ChangeAccess", {
-      verb: "change of users or roles",
+      operationName: "change of users or roles",
       fields: () => ({ changes: validatedChanges }),
-      read: ({ accessRevision }) => ({ accessRevision }),
+      extractResult: ({ accessRevision }) => ({ accessRevision }),
     });
     let limits = this.#calls.limitsOf(passedOptions);
     if (

@@ -41,9 +41,9 @@ export class NodeInspector {
       };
       return this.#send(
         callRequest("ReadLog", {
-          verb: "log read",
+          operationName: "log read",
           fields: () => fields,
-          read: ({ entries }) => entries,
+          extractResult: ({ entries }) => entries,
         }),
       );
     });
@@ -58,9 +58,16 @@ export class NodeInspector {
         position:
           after === null ? 0 : validateArgument("after.position", after.position, asInteger),
       };
-      const read = (page: TracePage): TracePage => ({ ...page, line: new Uint8Array(page.line) });
+      const extractResult = (page: TracePage): TracePage => ({
+        ...page,
+        line: new Uint8Array(page.line),
+      });
       return this.#send(
-        callRequest("ReadTrace", { verb: "trace read", fields: () => fields, read }),
+        callRequest("ReadTrace", {
+          operationName: "trace read",
+          fields: () => fields,
+          extractResult,
+        }),
       );
     });
   }
@@ -74,9 +81,9 @@ export class NodeInspector {
       const fields = { durationMs: validateArgument("durationMs", durationMs, asMeasure) };
       return this.#send(
         callRequest("Measure", {
-          verb: "measurement",
+          operationName: "measurement",
           fields: () => fields,
-          read: (reply) => reply,
+          extractResult: (reply) => reply,
         }),
       );
     });
@@ -91,9 +98,9 @@ export class NodeInspector {
     return rejectOnThrow(() =>
       this.#send(
         callRequest("ExpireTimer", {
-          verb: "early timeout",
+          operationName: "early timeout",
           fields: () => ({}),
-          read: () => undefined,
+          extractResult: () => undefined,
         }),
       ),
     );
@@ -112,9 +119,9 @@ export class NodeInspector {
       };
       return this.#send(
         callRequest("AimFault", {
-          verb: "fault injection",
+          operationName: "fault injection",
           fields: () => fields,
-          read: () => undefined,
+          extractResult: () => undefined,
         }),
       );
     });

@@ -140,7 +140,7 @@ export class LinkSubscription implements Subscription, ClientResource {
     handlers: SubscriptionHandlers,
     { resume, stateRateMaxHz, eventBacklogMax }: StreamSettings,
   ) {
-    calls.add(this);
+    calls.addResource(this);
     this.endpoint = link.endpoint;
     this.resume = resume;
     this.#bootId = resume?.bootId ?? null;

@@ -27,13 +27,17 @@ export function readEntries(
 ): Promise<ReadEntriesReply> {
   const calls = callsOf(client);
   const request = callRequest("ReadEntries", {
-    verb: "log read",
+    operationName: "log read",
     fields: () => ({ after }),
     // Copy the records, because they are a view of the connection's read buffer.
-    read: (reply) => ({ ...reply, records: Buffer.from(reply.records) }),
+    extractResult: (reply) => ({ ...reply, records: Buffer.from(reply.records) }),
   });
   const limits = { timeoutMs: timeoutMs ?? calls.timeoutMs, signal };
-  return calls.call(0, limits, { ...request, pinnedTo: endpoint, attemptBaseMs: calls.timeoutMs });
+  return calls.call(0, limits, {
+    ...request,
+    pinnedTo: endpoint,
+    attemptTimeoutBaseMs: calls.timeoutMs,
+  });
 }
 
 /**

@@ -345,9 +345,9 @@ class BackupTransfer {
     fields: Pick<OpenBackupRequest, "isStale" | "omitsHistory">,
   ): Promise<BackupTransfer> {
     const request = callRequest("OpenBackup", {
-      verb: "backup",
+      operationName: "backup",
       fields: () => fields,
-      read: (reply) => reply,
+      extractResult: (reply) => reply,
     });
     const opened = await calls.call(0, limits, { ...request, pinnedTo: endpoint });
     return new BackupTransfer(calls, limits, endpoint, opened);
@@ -373,9 +373,9 @@ class BackupTransfer {
 
   async close(isSaved: boolean): Promise<void> {
     const request = callRequest("CloseBackup", {
-      verb: "backup",
+      operationName: "backup",
       fields: () => ({ handle: this.#handle, isSaved }),
-      read: (reply) => reply,
+      extractResult: (reply) => reply,
     });
     try {
       await this.#call({ timeoutMs: CLOSE_TIMEOUT_MS, signal: null }, request);
@@ -408,10 +408,10 @@ class BackupTransfer {
 
   #read(signal: AbortSignal): Promise<ReadBackupReply> {
     const request = callRequest("ReadBackup", {
-      verb: "backup",
+      operationName: "backup",
       fields: () => ({ handle: this.#handle }),
       // Copy the data, because it is a view of the connection's read buffer.
-      read: (reply) => ({ ...reply, data: Buffer.from(reply.data) }),
+      extractResult: (reply) => ({ ...reply, data: Buffer.from(reply.data) }),
     });
     const reading = this.#call({ timeoutMs: Infinity, signal }, request);
     // Avoid unhandled rejections: reads queued after a failed read or after the last chunk are

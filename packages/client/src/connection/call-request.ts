@@ -11,10 +11,10 @@ import type { NodeRequirement } from "./node-search.ts";
 /** Describes one client operation, for all of its attempts. */
 export interface CallRequest<Result> {
   /** The operation's name in error messages, such as `put`. */
-  readonly verb: string;
+  readonly operationName: string;
   build(requestId: RequestId): ClientRequest;
   /** Extracts the result. Returns null if the reply does not match this request. */
-  read(reply: ClientReply): Result | null;
+  extractResult(reply: ClientReply): Result | null;
   /**
    * Determines whether the request may be resent.
    * - `read`: has no effect, so it may be resent.
@@ -30,7 +30,7 @@ export interface CallRequest<Result> {
    * The duration from which each attempt's timeout is computed, as a fraction. Default: the call's
    * timeout.
    */
-  readonly attemptBaseMs?: number;
+  readonly attemptTimeoutBaseMs?: number;
   /**
    * How long a node may deliberately delay its reply to the next attempt, as in a long poll. The
    * timeout for a silent node starts only after that.
@@ -40,17 +40,17 @@ export interface CallRequest<Result> {
    * Set for a command to an application (a user-supplied state machine). Older clusters do not
    * deduplicate such commands, even within a session.
    */
-  readonly isCommand?: true;
+  readonly isApplicationCommand?: true;
 }
 
 /** How to build a request of type `T` and read its reply. */
 export interface RequestSpec<T extends ClientRequest["type"], Result> {
   /** The operation's name in error messages, such as `put`. */
-  readonly verb: string;
+  readonly operationName: string;
   /** The request's fields. Called for each attempt. */
   fields(): Omit<MessageOf<T>, "type" | "requestId">;
   /** Extracts the result. Returns null if the reply does not match this request. */
-  read(reply: ReplyTo<T>): Result | null;
+  extractResult(reply: ReplyTo<T>): Result | null;
 }
 
 /** Creates a `CallRequest`. Its `nodeRequirement` and `effect` are looked up from the request type. */
@@ -60,10 +60,12 @@ export function callRequest<T extends ClientRequest["type"], Result>(
 ): CallRequest<Result> {
   const { answeredBy, effect, replies } = CLIENT_REQUESTS[type];
   return {
-    verb: spec.verb,
+    operationName: spec.operationName,
     build: (requestId) => ({ type, requestId, ...spec.fields() }) as unknown as MessageOf<T>,
-    read: (reply) =>
-      Object.hasOwn(replies, reply.type) ? spec.read(reply as unknown as ReplyTo<T>) : null,
+    extractResult: (reply) =>
+      Object.hasOwn(replies, reply.type)
+        ? spec.extractResult(reply as unknown as ReplyTo<T>)
+        : null,
     effect,
     nodeRequirement: answeredBy === "leader" ? "leader" : "any",
     pinnedTo: null,

@@ -175,7 +175,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
   }
 
-  get dueMs(): number {
+  get wakeAtMs(): number {
     return Math.min(this.#deadlineMs, this.#attempt?.silenceCheckAtMs ?? Infinity);
   }
 
@@ -242,7 +242,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { nodeRequirement } = this.#request;
     return nodeRequirement === "any"
       ? this.#context.nodes.nextConnectedEndpoint(this.#lastFailedEndpoint)
-      : this.#context.nodes.leader;
+      : this.#context.nodes.leaderEndpoint;
   }
 
   #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
@@ -266,15 +266,15 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #attemptLimitMs(): number | null {
     const effect = this.#effect;
-    const { pinnedTo, attemptBaseMs = this.#limits.timeoutMs } = this.#request;
+    const { pinnedTo, attemptTimeoutBaseMs = this.#limits.timeoutMs } = this.#request;
     if (effect === "write" || pinnedTo !== null) return null;
     const limitMs =
       effect === "read"
-        ? Math.max(READ_ATTEMPT_MIN_MS, attemptBaseMs * READ_ATTEMPT_FRACTION)
-        : Math.max(WRITE_ATTEMPT_MIN_MS, attemptBaseMs * WRITE_ATTEMPT_FRACTION);
+        ? Math.max(READ_ATTEMPT_MIN_MS, attemptTimeoutBaseMs * READ_ATTEMPT_FRACTION)
+        : Math.max(WRITE_ATTEMPT_MIN_MS, attemptTimeoutBaseMs * WRITE_ATTEMPT_FRACTION);
     // A cluster with the `slow` setting delays its Raft messages on purpose. However short the
     // timeout, an attempt there needs time for several delayed round trips.
-    const minMs = this.#context.nodes.isSlow === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
+    const minMs = this.#context.nodes.isSlowMode === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
     return Math.min(Math.max(limitMs, minMs), ATTEMPT_MAX_MS);
   }
 
@@ -284,13 +284,13 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#onErrorReply(endpoint, reply);
       return;
     }
-    const result = this.#request.read(reply);
+    const result = this.#request.extractResult(reply);
     if (result !== null) {
       this.#settle();
       this.#owner.done(result);
       return;
     }
-    const message = `unexpected ${reply.type} in reply to the ${this.#request.verb} request`;
+    const message = `unexpected ${reply.type} in reply to the ${this.#request.operationName} request`;
     const error = new ConnectionError("protocol", endpoint, { message });
     this.onConnectionFailed(endpoint, error, true);
   }
@@ -375,7 +375,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#lastFailedEndpoint = endpoint;
     if (sent) this.#mayHaveEffect = true;
     if (sent && this.#effect === "write") {
-      const why = `${describeAttempts(this.#attemptLog)}; the node may have received the ${this.#request.verb}`;
+      const why = `${describeAttempts(this.#attemptLog)}; the node may have received the ${this.#request.operationName}`;
       this.#fail("connectionLost", "unknown", why, error);
     } else if (this.#request.pinnedTo === null || mayBeReachable) {
       this.#trace?.retry(endpoint, error.kind);
@@ -549,7 +549,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         .createTimeoutError(this.#whyNoAnswer(attempt));
       this.#attemptLog.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
     }
-    const summary = `${this.#request.verb} gave up after ${timeoutMs} ms`;
+    const summary = `${this.#request.operationName} gave up after ${timeoutMs} ms`;
     return new RequestError(this.#timeOutCode(), this.#currentOutcome(), {
       message: `${summary}: ${describeAttempts(this.#attemptLog)}`,
       attempts: this.#attemptLog.list(),

@@ -33,7 +33,7 @@ export interface ClientCallsOptions {
    */
   readonly isDefaultTimeout?: boolean;
   /** Whether writes use sessions. */
-  readonly sessions: boolean;
+  readonly usesSessions: boolean;
 }
 
 /** A long-lived object that ends when the client closes, such as a watch or a lease. */
@@ -82,28 +82,28 @@ export class CallRunner {
 
   constructor(
     context: CallContext,
-    { timeoutMs, isDefaultTimeout = false, sessions }: ClientCallsOptions,
+    { timeoutMs, isDefaultTimeout = false, usesSessions }: ClientCallsOptions,
   ) {
     this.context = context;
     this.#baseTimeoutMs = timeoutMs;
     this.#isDefaultTimeout = isDefaultTimeout;
-    this.#sessions = sessions ? this.#createSessions() : null;
+    this.#sessions = usesSessions ? this.#createSessions() : null;
   }
 
   /** Default request timeout, in ms. */
   get timeoutMs(): number {
-    return pacedMs(this.#baseTimeoutMs, this.#isDefaultTimeout && this.context.nodes.isSlow);
+    return pacedMs(this.#baseTimeoutMs, this.#isDefaultTimeout && this.context.nodes.isSlowMode);
   }
 
   /** The highest store revision in any reply. No read may return an older one. */
-  get revision(): number {
-    return this.context.nodes.lineage.revision;
+  get highestSeenRevision(): number {
+    return this.context.nodes.lineage.highestSeenRevision;
   }
 
   /** Records the revision of a reply, so that later reads return nothing older. */
   noteRevision(revision: number): void {
     const { lineage } = this.context.nodes;
-    if (revision > lineage.revision) lineage.revision = revision;
+    if (revision > lineage.highestSeenRevision) lineage.highestSeenRevision = revision;
   }
 
   /**
@@ -132,7 +132,7 @@ export class CallRunner {
   /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
     const limits = options.limits(this.timeoutMs);
-    const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlow !== undefined;
+    const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlowMode !== undefined;
     if (isTimeoutKnown || options.get("timeoutMs") !== null) return limits;
     return { ...limits, slowModeExtensionMs: () => this.timeoutMs - this.#baseTimeoutMs };
   }
@@ -159,7 +159,8 @@ export class CallRunner {
       } else {
         const send: SendWrite<Result> = (operation, remaining, sessionWrite) => {
           const request = build(operation);
-          const isDeduplicated = request.isCommand !== true || sessions.coversCommands;
+          const isDeduplicated =
+            request.isApplicationCommand !== true || sessions.deduplicatesCommands;
           this.#startCall({
             request: isDeduplicated
               ? request
@@ -199,7 +200,7 @@ export class CallRunner {
   }
 
   /** Registers `resource` to be ended when the client closes. @throws RequestError `closed`. */
-  add(resource: ClientResource): void {
+  addResource(resource: ClientResource): void {
     if (this.#closed) throw closedError();
     this.#resources.add(resource);
   }
@@ -252,20 +253,20 @@ export class CallRunner {
           { timeoutMs: Infinity, signal: null },
           {
             ...callRequest("OpenSession", {
-              verb: "session setup",
+              operationName: "session setup",
               fields: () => ({}),
-              read: sessionOf,
+              extractResult: sessionOf,
             }),
-            attemptBaseMs: this.timeoutMs,
+            attemptTimeoutBaseMs: this.timeoutMs,
           },
         ),
       keepAlive: (sessionId) =>
         this.#startUnthrottled(
-          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlow), signal: null },
+          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlowMode), signal: null },
           callRequest("KeepSession", {
-            verb: "session keep-alive",
+            operationName: "session keep-alive",
             fields: () => ({ sessionId }),
-            read: sessionOf,
+            extractResult: sessionOf,
           }),
         ).promise,
       end: (sessionId) => this.#endSession(sessionId),
@@ -275,8 +276,8 @@ export class CallRunner {
   /** Closes the session if the leader is connected. Otherwise the session expires by itself. */
   #endSession(sessionId: number): void {
     const { nodes } = this.context;
-    if (nodes.leader === null) return;
-    const link = nodes.link(nodes.leader);
+    if (nodes.leaderEndpoint === null) return;
+    const link = nodes.link(nodes.leaderEndpoint);
     if (!link.isConnected) return;
     link.request((requestId) => ({ type: "CloseSession", requestId, sessionId }), {
       onReply: () => undefined,
@@ -347,8 +348,8 @@ export class CallRunner {
     }
   }
 
-  #trace({ verb }: CallRequest<unknown>): RequestTrace {
-    return new RequestTrace(verb, this.context.platform.stack);
+  #trace({ operationName }: CallRequest<unknown>): RequestTrace {
+    return new RequestTrace(operationName, this.context.platform.stack);
   }
 
   /** @throws RequestError `closed`, or `invalid` if the client has no endpoints. */
@@ -394,13 +395,13 @@ function closedError(): RequestError {
 }
 
 function sessionOf({ sessionId, ttlMs, coversCommands }: SessionReply): OpenedSession {
-  return { sessionId, ttlMs, coversCommands: coversCommands === true };
+  return { sessionId, ttlMs, deduplicatesCommands: coversCommands === true };
 }
 
 /**
  * Wraps a custom state machine command that is sent without a session. That happens when the
- * cluster's version is too old to deduplicate such commands. Once a reply sets `coversCommands`,
- * the cluster supports deduplication, and later commands use sessions.
+ * cluster's version is too old to deduplicate such commands. Once a reply sets
+ * `deduplicatesCommands`, the cluster supports deduplication, and later commands use sessions.
  */
 function withoutDeduplication<Result>(
   request: CallRequest<Result>,
@@ -408,9 +409,10 @@ function withoutDeduplication<Result>(
 ): CallRequest<Result> {
   return {
     ...request,
-    read: (reply) => {
-      sessions.coversCommands ||= reply.type === "ApplyReply" && reply.coversCommands === true;
-      return request.read(reply);
+    extractResult: (reply) => {
+      sessions.deduplicatesCommands ||=
+        reply.type === "ApplyReply" && reply.coversCommands === true;
+      return request.extractResult(reply);
     },
   };
 }

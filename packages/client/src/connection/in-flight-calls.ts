@@ -14,8 +14,8 @@ export interface Interruptible {
 /** A call with deadlines, driven by the shared timer. */
 export interface TimedCall extends Interruptible {
   /** When to wake the call next, in `NetworkStack.nowMs` time. Infinity: never. */
-  readonly dueMs: number;
-  /** Called once `dueMs` has passed. */
+  readonly wakeAtMs: number;
+  /** Called once `wakeAtMs` has passed. */
   wake(nowMs: number): void;
   /** The cluster was rebuilt or restored. Fails the call, unless it addresses one specific node. */
   historyChanged(why: string): void;
@@ -77,8 +77,8 @@ export class InFlightCalls {
     let nextDueMs = Infinity;
     for (const [callId, call] of this.#calls.entries()) {
       // Check that the call is still registered, because waking one call may end another.
-      if (call.dueMs <= nowMs && this.#calls.get(callId) === call) call.wake(nowMs);
-      if (this.#calls.get(callId) === call) nextDueMs = Math.min(nextDueMs, call.dueMs);
+      if (call.wakeAtMs <= nowMs && this.#calls.get(callId) === call) call.wake(nowMs);
+      if (this.#calls.get(callId) === call) nextDueMs = Math.min(nextDueMs, call.wakeAtMs);
     }
     this.scheduleWake(nextDueMs, nowMs);
   }

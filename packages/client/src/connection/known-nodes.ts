@@ -35,7 +35,7 @@ export class KnownNodes {
    * Whether the most recently connected node runs in slow mode (`quorate up --slow`), which needs
    * longer timeouts. Undefined before the first handshake.
    */
-  isSlow: boolean | undefined = undefined;
+  isSlowMode: boolean | undefined = undefined;
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #linkList: NodeLink[] = [];
@@ -93,7 +93,7 @@ export class KnownNodes {
   }
 
   /** The endpoint for requests that need the leader: the leader, or a follower that forwards to it. */
-  get leader(): string | null {
+  get leaderEndpoint(): string | null {
     return this.sameClusterCheck.isPending ? null : this.#leaderEndpoint;
   }
 
@@ -180,7 +180,7 @@ export class KnownNodes {
   }
 
   #applyStatus(endpoint: string, status: NodeStatus): void {
-    this.lineage.noteProgress(status.nodeId, status.revision);
+    this.lineage.noteNodeRevision(status.nodeId, status.revision);
     for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
     if (status.configurationIndex >= this.#configurationIndex) {
       this.#learnAddressChanges(status.members);
@@ -303,8 +303,8 @@ export class KnownNodes {
   #onHello(link: NodeLink): void {
     this.#lineageGuard.checkHello(link);
     if (link.mismatch?.kind !== "foreign" && link.nodeHello !== null) {
-      this.isSlow = link.nodeHello.isSlow === true;
-      if (this.isSlow) this.#options.platform.onSlow?.();
+      this.isSlowMode = link.nodeHello.isSlow === true;
+      if (this.isSlowMode) this.#options.platform.onSlow?.();
     }
     this.#probeIfUnproven(link);
     // This node belongs to another cluster, and `sameClusterCheck` needs the node's status to warn

@@ -238,7 +238,7 @@ export class LineageGuard {
     if (hello === null || !this.#lineage.isReplacedBy(hello)) return;
     const mayPinLineage = this.#mayPinLineage(endpoint);
     if (!mayPinLineage && !this.#view.voterLinks().includes(link)) return;
-    if (mayPinLineage && this.#lineage.revision === 0 && !this.#view.hasSeenLeader()) {
+    if (mayPinLineage && this.#lineage.highestSeenRevision === 0 && !this.#view.hasSeenLeader()) {
       // The client pinned the old lineage only because one of its members replied first, and has
       // used none of its data. So switch without reporting an error.
       this.#repin(link);

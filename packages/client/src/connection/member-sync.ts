@@ -10,8 +10,8 @@ const REFRESH_INTERVAL_MS = 5000;
 
 /**
  * Refreshes the member list periodically. Otherwise a client would learn of new members only when
- * it searches for a node, which it never does while it is idle or the leader is stable. By the time
- * it had to fail over, every member that it knew might be gone.
+ * searching for a node. No search happens while the client is idle or the leader is stable. So by
+ * the time the client had to fail over, every member on its list might be gone.
  */
 export class MemberSync {
   readonly #nodes: KnownNodes;
@@ -40,7 +40,7 @@ export class MemberSync {
       // Ask the leader or an already connected node first, and all nodes only as a fallback. Stale
       // reads can use any open connection, so a new connection could draw them away from the nearby
       // node that the user configured.
-      const endpoint = this.#nodes.leader ?? this.#nodes.nextConnectedEndpoint();
+      const endpoint = this.#nodes.leaderEndpoint ?? this.#nodes.nextConnectedEndpoint();
       if (endpoint === null) this.#pollAll();
       else this.#poll(endpoint, () => this.#pollAll());
       // Also poll the configured endpoints that have not replied yet, to detect one that leads to

@@ -307,7 +307,7 @@ export class NodeSearch {
   /** Hands the node to the waiting requests that it can serve. */
   #serveWaiters(endpoint: string, status: NodeStatus): void {
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
-    const isLeader = this.#nodes.leader === endpoint;
+    const isLeader = this.#nodes.leaderEndpoint === endpoint;
     if (!isLeader) {
       this.#logFailure(endpoint, notLeaderError(status, !this.#nodes.mayWriteTo(endpoint)));
     }
@@ -370,7 +370,7 @@ export class NodeSearch {
     const leaderLink = this.#nodes.disconnectedLeaderLink(status);
     if (leaderLink === null) return false;
     const searchedMs = this.#searchedMs();
-    if (leaderLink.wasEverConnected || this.#nodes.leader !== null) {
+    if (leaderLink.wasEverConnected || this.#nodes.leaderEndpoint !== null) {
       return searchedMs >= FORWARD_AFTER_MS;
     }
     return leaderLink.isUnreachable || searchedMs >= CONNECT_GRACE_MS;

@@ -33,7 +33,7 @@ type DataDirectoryIdentity = Pick<Hello, "incarnation" | "bootNumber" | "bootId"
  */
 export class PinnedLineage {
   /** The highest revision in any reply. No read may return an older one. */
-  revision = 0;
+  highestSeenRevision = 0;
   /**
    * The highest log index in any reply to a command or query of the user's state machine. No query
    * may return an older state.
@@ -66,8 +66,9 @@ export class PinnedLineage {
    */
   readonly #divergedAtEpoch = new Map<string, number>();
   /**
-   * The revision that each node must reach before it is sent writes. It is the value of `revision`
-   * when the client first accepted the node's current process, or 0 once the node has caught up.
+   * The revision that each node must reach before it is sent writes. It is the value of
+   * `highestSeenRevision` when the client first accepted the node's current process, or 0 once the
+   * node has caught up.
    */
   readonly #minRevisionForWrites = new Map<NodeId, number>();
   /**
@@ -92,7 +93,7 @@ export class PinnedLineage {
 
   /** Whether the client has seen neither an origin nor a revision. */
   get hasNoOriginOrRevision(): boolean {
-    return this.#origin === null && this.revision === 0;
+    return this.#origin === null && this.highestSeenRevision === 0;
   }
 
   recordApplicationIndex(index: number): void {
@@ -161,7 +162,7 @@ export class PinnedLineage {
     this.#clusterId ??= clusterId;
     this.#origin ??= origin ?? null;
     if (this.#directories.get(from)?.bootId !== bootId) {
-      this.#minRevisionForWrites.set(from, this.revision);
+      this.#minRevisionForWrites.set(from, this.highestSeenRevision);
     }
     this.#directories.set(from, { incarnation, bootNumber, bootId });
     for (const known of directoriesKnownTo(node)) this.#knownIncarnations.add(known);
@@ -187,22 +188,22 @@ export class PinnedLineage {
   }
 
   /** Call with the revision in the status of an accepted node. */
-  noteProgress(nodeId: NodeId, revision: number): void {
+  noteNodeRevision(nodeId: NodeId, revision: number): void {
     if (revision >= (this.#minRevisionForWrites.get(nodeId) ?? 0)) {
       this.#minRevisionForWrites.set(nodeId, 0);
     }
   }
 
   /**
-   * Whether the node has caught up with the revisions that the client had seen. A node that was
-   * restored from an old copy of its data looks like one that lags, until its next epoch commits. A
-   * write that is sent before then would be applied to the rolled-back data.
-   * @param node null: it is not connected, so it may have restarted.
+   * Whether the node has caught up with the revisions that the client had seen. Until its next
+   * epoch commits, a node restored from an old copy of its data looks like a lagging node. A write
+   * sent during that time would be applied to the rolled-back data.
+   * @param node Null if the node is not connected, and so may have restarted.
    */
   mayWriteTo(node: Hello | null): boolean {
     // Without epochs, allow the write: a restore would never be detected, so the wait for the node
     // to catch up might never end.
-    if (this.revision === 0 || this.#epochs.length === 0) return true;
+    if (this.highestSeenRevision === 0 || this.#epochs.length === 0) return true;
     return node !== null && this.#minRevisionForWrites.get(node.from) === 0;
   }
 
@@ -250,7 +251,7 @@ export class PinnedLineage {
       if (own.id !== other.id) return mismatch("foreign", forkedMessage);
     }
     const nextEpoch = epochAt(epochs, clientLastEpoch + 1);
-    return nextEpoch !== undefined && nextEpoch.revision < this.revision
+    return nextEpoch !== undefined && nextEpoch.revision < this.highestSeenRevision
       ? mismatch("foreign", forkedMessage)
       : null;
   }

@@ -12,7 +12,7 @@ export interface OpenedSession {
   /** The session expires after this long without activity, on the cluster's clock. */
   readonly ttlMs: number;
   /** Whether the session also deduplicates the commands of a user's state machine. */
-  readonly coversCommands?: boolean;
+  readonly deduplicatesCommands?: boolean;
 }
 
 export interface SessionsOptions {
@@ -71,7 +71,7 @@ export class Sessions {
    * Whether sessions also deduplicate the commands of a user's state machine, as the cluster last
    * reported.
    */
-  coversCommands = false;
+  deduplicatesCommands = false;
   readonly #options: SessionsOptions;
   /** The open sessions, oldest first. While writes are waiting, none of them has a free slot. */
   #openSessions: Session[] = [];
@@ -199,11 +199,11 @@ export class Sessions {
     return this.#pendingOpenCall;
   }
 
-  #add({ sessionId, ttlMs, coversCommands = false }: OpenedSession): void {
+  #add({ sessionId, ttlMs, deduplicatesCommands = false }: OpenedSession): void {
     // The client was closed just after the reply arrived. Do not start keep-alives, which would
     // throw from their timer.
     if (this.#isClosed) return;
-    this.coversCommands = coversCommands;
+    this.deduplicatesCommands = deduplicatesCommands;
     const session = new Session(sessionId);
     session.startKeepAlive(this.#options.stack, ttlMs * KEEP_ALIVE_FRACTION, (wasUsed) => {
       if (wasUsed || session === this.#openSessions[0]) this.#keepAlive(session);
@@ -215,7 +215,7 @@ export class Sessions {
 
   #keepAlive(session: Session): void {
     this.#options.keepAlive(session.sessionId).then(
-      ({ coversCommands = false }) => (this.coversCommands = coversCommands),
+      ({ deduplicatesCommands = false }) => (this.deduplicatesCommands = deduplicatesCommands),
       (error: unknown) => {
         if (error instanceof RequestError && error.code === "sessionExpired") this.forget(session);
       },

@@ -15,22 +15,22 @@ export interface Survey {
 /**
  * Fetches the status of every node: first from the client's endpoints, then from any other members
  * listed in their replies.
- * @param verb the name of the calling operation, for error messages.
+ * @param operationName the name of the calling operation, for error messages.
  * @throws RequestError `mixedClusters` if the endpoints belong to different clusters.
  */
 export async function surveyNodes(
   calls: ClientCalls,
   limits: RequestLimits,
-  verb: string,
+  operationName: string,
 ): Promise<Survey> {
   const { nodes } = calls.context;
   const statuses = new Map<string, NodeStatus>();
   const failures: RequestError[] = [];
   const fetchStatus = async (endpoint: string): Promise<void> => {
     const request = callRequest("Status", {
-      verb,
+      operationName,
       fields: () => ({}),
-      read: ({ status }) => status,
+      extractResult: ({ status }) => status,
     });
     try {
       const status = await calls.call(0, limits, { ...request, pinnedTo: endpoint });

@@ -245,9 +245,9 @@ export class HolderLease {
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {
-      verb: "lease revocation",
+      operationName: "lease revocation",
       fields: () => ({ leaseId: this.id, session: null }),
-      read: () => true,
+      extractResult: () => true,
     });
     try {
       await this.#deps.calls.callUnthrottled({ timeoutMs: Infinity, signal: null }, request);

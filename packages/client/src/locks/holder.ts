@@ -40,7 +40,7 @@ export interface AcquireOptions {
   readonly name: Uint8Array;
   readonly value: Uint8Array;
   /** For a permit: the semaphore's limit, which is stored as the key's value. */
-  readonly limit?: number;
+  readonly semaphoreLimit?: number;
   readonly ttlMs: number;
   /** The timeout and abort signal for the wait. */
   readonly limits: RequestLimits;
@@ -120,8 +120,8 @@ export async function tryAcquire(
     toAdmissionRule(options),
     toRequestOptions(options.limits),
   );
-  if (initialQueue.conflictingValue !== null) {
-    throw limitMismatchError(options, initialQueue.conflictingValue);
+  if (initialQueue.conflictingEncodedLimit !== null) {
+    throw limitMismatchError(options, initialQueue.conflictingEncodedLimit);
   }
   if (!initialQueue.hasCapacity) return null;
   const outcome = await contend(
@@ -298,9 +298,9 @@ function requireAdmitted({ options }: Attempt, holder: Holder, result: WaitResul
   );
 }
 
-function toAdmissionRule({ limit, value }: AcquireOptions): AdmissionRule {
-  if (limit === undefined) return { limit: 1, encodedLimit: null };
-  return { limit, encodedLimit: Buffer.from(value).toString("latin1") };
+function toAdmissionRule({ semaphoreLimit, value }: AcquireOptions): AdmissionRule {
+  if (semaphoreLimit === undefined) return { limit: 1, encodedLimit: null };
+  return { limit: semaphoreLimit, encodedLimit: Buffer.from(value).toString("latin1") };
 }
 
 /** The value of a semaphore's keys. */
@@ -309,7 +309,7 @@ export function encodeSemaphoreLimit(limit: number): Uint8Array {
 }
 
 function limitMismatchError(
-  { name, limit }: AcquireOptions,
+  { name, semaphoreLimit }: AcquireOptions,
   conflictingValue: string,
 ): RequestError {
   const otherLimit = /^\{"limit":(\d+)\}$/u.exec(conflictingValue)?.[1];
@@ -317,7 +317,7 @@ function limitMismatchError(
   const message =
     otherLimit === undefined
       ? `${quoted} is in use as a lock or an election: give the semaphore another name`
-      : `the semaphore ${quoted} is in use with a limit of ${otherLimit}, not ${limit}: ` +
+      : `the semaphore ${quoted} is in use with a limit of ${otherLimit}, not ${semaphoreLimit}: ` +
         "use the same limit in every client, and change it only while nobody holds a permit";
   return new RequestError("conditionFailed", "notApplied", { message });
 }

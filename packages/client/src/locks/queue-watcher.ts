@@ -178,7 +178,7 @@ class QueueWatcher {
     const token = this.#lowestWaiterToken();
     // Nothing to watch: no waiter remains, or all remaining ones joined after the read.
     if (token > queue.revision) return;
-    this.#checkLeaderLater(this.#deps.calls.context.nodes.leader);
+    this.#checkLeaderLater(this.#deps.calls.context.nodes.leaderEndpoint);
     const watch = (keys: Keys): Watch =>
       this.#deps.watches.watch(keys, { startRevision: queue.revision + 1, signal }, "leader");
     if (
@@ -267,7 +267,7 @@ class QueueWatcher {
   #checkLeaderLater(watchedEndpoint: string | null): void {
     const { nodes, platform } = this.#deps.calls.context;
     this.#leaderCheckTimer = platform.stack.after(LEADER_CHECK_INTERVAL_MS, () => {
-      if (nodes.leader === null || nodes.leader === watchedEndpoint) {
+      if (nodes.leaderEndpoint === null || nodes.leaderEndpoint === watchedEndpoint) {
         this.#checkLeaderLater(watchedEndpoint);
       } else this.#watchController?.abort();
     });

@@ -78,7 +78,7 @@ export class WaitQueue {
   }
 
   /** The oldest contender's value, if it encodes a different limit from ours. Otherwise null. */
-  get conflictingValue(): string | null {
+  get conflictingEncodedLimit(): string | null {
     const [oldest] = this.#contendersByKey.values();
     return oldest === undefined || oldest.value === this.#admission.encodedLimit
       ? null
@@ -91,15 +91,15 @@ export class WaitQueue {
   }
 
   /**
-   * The outcome of a contender's wait, or null if it must keep waiting. If the semaphore is in use
-   * with another limit, a contender that has just joined (`isNewcomer`) gets `disagrees`, while one
-   * that was already waiting keeps waiting.
+   * The outcome of a contender's wait, or null if the contender must keep waiting. If the semaphore
+   * is in use with another limit, the outcome depends on `isNewcomer`. A contender that has just
+   * joined gets `disagrees`. A contender that was already waiting keeps waiting.
    */
   resultFor({ key, token }: Ticket, isNewcomer: boolean): WaitResult | null {
     if (this.#contendersByKey.get(toLatin1(key))?.token !== token) return { kind: "gone" };
     this.#lastAdmittedToken ??= this.#findLastAdmitted();
     if (token <= this.#lastAdmittedToken) return { kind: "admitted" };
-    const conflictingValue = isNewcomer ? this.conflictingValue : null;
+    const conflictingValue = isNewcomer ? this.conflictingEncodedLimit : null;
     return conflictingValue === null ? null : { kind: "disagrees", conflictingValue };
   }
 

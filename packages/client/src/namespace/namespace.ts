@@ -118,8 +118,8 @@ class PrefixedCalls implements ClientCalls {
     return storedKey(this.#parentCalls, this.#prefix.add(key));
   }
 
-  get revision(): number {
-    return this.#parentCalls.revision;
+  get highestSeenRevision(): number {
+    return this.#parentCalls.highestSeenRevision;
   }
 
   /** Records a revision that the client has seen. */
@@ -139,8 +139,8 @@ class PrefixedCalls implements ClientCalls {
     return this.#parentCalls.limitsOf(options);
   }
 
-  add(resource: ClientResource): void {
-    this.#parentCalls.add(resource);
+  addResource(resource: ClientResource): void {
+    this.#parentCalls.addResource(resource);
   }
 
   remove(resource: ClientResource): void {
@@ -166,7 +166,7 @@ class PrefixedCalls implements ClientCalls {
     return {
       ...request,
       build: (requestId) => addPrefixToRequest(request.build(requestId), this.#prefix),
-      read: (reply) => request.read(removePrefixFromReply(reply, this.#prefix)),
+      extractResult: (reply) => request.extractResult(removePrefixFromReply(reply, this.#prefix)),
     };
   }
 }

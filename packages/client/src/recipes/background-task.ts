@@ -18,7 +18,7 @@ const ALWAYS_RETRIED_CODES: ReadonlySet<string> = new Set(["compacted", "leaseNo
 
 export interface BackgroundTaskOptions<State> {
   /** The task's name in error messages, such as `the mirror`. */
-  readonly subject: string;
+  readonly taskName: string;
   /**
    * The state to report while the task is not working: before its first success, and after a
    * failure.
@@ -69,7 +69,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     this.#calls = calls;
     this.#options = options;
     this.#state = options.failedState;
-    calls.add(this);
+    calls.addResource(this);
     addAbortListener(options.signal, this.#onAbort);
     if (options.signal?.aborted === true) this.#onAbort();
   }
@@ -224,9 +224,9 @@ export class BackgroundTask<State extends string> implements ClientResource {
 
   #setStateAndNotify(state: State | "closed", error: Error | null): void {
     if (this.#state === "closed") return;
-    // The listener is normally called only when the state changes. Two errors are reported even if
-    // the task was already failing: a cluster restore, which invalidates the revisions that the
-    // application knows, and denied access, which an operator must fix.
+    // The listener is normally called only when the state changes. But a cluster restore and denied
+    // access are reported even if the task was already failing. A restore invalidates the revisions
+    // that the application knows, and denied access must be fixed by an operator.
     const isNewErrorKind = (isOfKind: typeof isHistoryChanged): boolean =>
       isOfKind(error) && !isOfKind(this.#lastError);
     const shouldNotify =
@@ -257,7 +257,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     what: string,
     outcome: Outcome = "notApplied",
   ): RequestError {
-    return new RequestError(code, outcome, { message: `${this.#options.subject} ${what}` });
+    return new RequestError(code, outcome, { message: `${this.#options.taskName} ${what}` });
   }
 }
 

@@ -90,7 +90,7 @@ interface Chain {
    * The number of turns that are still running. A turn no longer counts once its `releaseAfter`
    * timer has let the waiting calls overtake it.
    */
-  running: number;
+  runningTurnCount: number;
   hasConflict: boolean;
 }
 
@@ -189,8 +189,8 @@ export class KeyQueue {
     const maxTurns =
       this.conflictsSinceCommit > 0 ? CHAIN_MAX_TURNS_AFTER_CONFLICT : CHAIN_MAX_TURNS;
     if (chain === null || chain.turns >= maxTurns || !canJoinChain(next, chain)) {
-      if (chain !== null && chain.running > 0) return;
-      const counts = { turns: 0, sizeBytes: 0, running: 0 };
+      if (chain !== null && chain.runningTurnCount > 0) return;
+      const counts = { turns: 0, sizeBytes: 0, runningTurnCount: 0 };
       chain = { lastTicket: this.#lastTicket, baseState: null, hasConflict: false, ...counts };
     }
     this.#chain = chain;
@@ -217,12 +217,12 @@ export class KeyQueue {
       releaseAfter: (delayMs) =>
         this.#platform.stack.after(delayMs, () => {
           isOvertaken = true;
-          chain.running -= 1;
+          chain.runningTurnCount -= 1;
           this.recordProgress(ticket);
           release();
         }),
       end: (result) => {
-        if (!isOvertaken) chain.running -= 1;
+        if (!isOvertaken) chain.runningTurnCount -= 1;
         // Let no more attempts join the chain, because the chain's latest value may be wrong.
         // Either this attempt did not commit, or it committed after later attempts had overtaken
         // it.
@@ -234,7 +234,7 @@ export class KeyQueue {
       },
     };
     chain.turns += 1;
-    chain.running += 1;
+    chain.runningTurnCount += 1;
     return turn;
   }
 

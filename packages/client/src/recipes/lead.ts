@@ -116,7 +116,7 @@ class Candidate implements ClientResource {
       },
     };
     const cancel = (): void => this.end(stoppedError("canceled", "its abort signal"));
-    deps.calls.add(this);
+    deps.calls.addResource(this);
     addAbortListener(signal, cancel);
     if (signal?.aborted === true) cancel();
     this.ended = this.#run().finally(() => {

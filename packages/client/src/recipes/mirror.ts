@@ -116,7 +116,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
         : latin1Key >= startKey && (end === NO_END || latin1Key < end);
     this.#table = new MirrorTable(decoderOption(passedOptions, defaultDecoder) as Decoder<Value>);
     this.#task = new BackgroundTask<MirrorState>(deps.calls, {
-      subject: "the mirror",
+      taskName: "the mirror",
       failedState: "disconnected",
       signal: this.#limits.signal,
       onStateChange: listenerOption(passedOptions, "onStateChange"),
@@ -368,7 +368,7 @@ class MirrorAge {
   recordLoad(lineage: PinnedLineage, readStartedAt: ClockReading): void {
     this.stop();
     this.#lastUpToDateAt = readStartedAt;
-    this.#recentReads = RecentLinearizableReads.of(lineage);
+    this.#recentReads = RecentLinearizableReads.forLineage(lineage);
   }
 
   /**

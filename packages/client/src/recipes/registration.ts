@@ -161,7 +161,7 @@ class LiveRegistration implements Registration {
     this.#remainingStartupLimits = trackRemainingLimits(stack, limits);
     this.#desired = { value: valueArgument(value), version: 1 };
     this.#task = new BackgroundTask<RegistrationState>(deps.calls, {
-      subject: `the registration of ${this.key}`,
+      taskName: `the registration of ${this.key}`,
       failedState: "registering",
       signal: limits.signal,
       onStateChange: listenerOption(passedOptions, "onStateChange"),
@@ -269,7 +269,7 @@ class LiveRegistration implements Registration {
       const message = `${this.key} was deleted or detached from its lease`;
       this.#task.reportFailure(new RequestError("leaseNotFound", "notApplied", { message }));
     }
-    return await this.#deps.writes.putIf(currentRecord, this.key, value, {
+    return await this.#deps.writes.putIfUnchanged(currentRecord, this.key, value, {
       ...this.#requestOptions(),
       lease,
     });

@@ -89,7 +89,7 @@ interface QueuePosition {
  */
 export class RetriedCall {
   /** Counts from 1. */
-  attempt = 1;
+  attemptNumber = 1;
   readonly #calls: ClientCalls;
   readonly #limits: RequestLimits;
   readonly #hasExplicitTimeout: boolean;
@@ -168,7 +168,7 @@ export class RetriedCall {
   async run<Result>(key: Uint8Array | null, attempt: Attempt<Result>): Promise<Result> {
     try {
       if (key !== null) this.#position = joinQueue(this.#calls, key);
-      for (; ; this.attempt++) {
+      for (; ; this.attemptNumber++) {
         if (this.#position !== null) await this.#takeTurn(this.#position, key !== null);
         const startMs = this.#nowMs();
         const outcome = await attempt(this.#turn);
@@ -194,17 +194,17 @@ export class RetriedCall {
   async #takeTurn({ queue, ticket }: QueuePosition, isUpdate: boolean): Promise<void> {
     // An update may start from the previous update's uncommitted value, except in its last attempt,
     // which must not depend on another call's commit.
-    const mayJoinChain = isUpdate && this.attempt < this.#maxAttempts;
+    const mayJoinChain = isUpdate && this.attemptNumber < this.#maxAttempts;
     const turn = await this.#scope.race(
       () =>
         new Promise<Turn>((resolve) =>
           queue.wait(ticket, mayJoinChain, (grantedTurn) => resolve((this.#turn = grantedTurn))),
         ),
     );
-    const pauseMs = this.attempt > 1 ? turn.backoffMs : 0;
+    const pauseMs = this.attemptNumber > 1 ? turn.backoffMs : 0;
     // The first attempt's duration is not representative: it may have waited for a connection or a
     // leader.
-    const expectedAttemptMs = this.attempt > 2 ? this.#shortestAttemptMs : 0;
+    const expectedAttemptMs = this.attemptNumber > 2 ? this.#shortestAttemptMs : 0;
     if (this.#wouldEndNearDeadline(pauseMs + expectedAttemptMs)) {
       if (this.#lastConflict !== null) throw this.#gaveUpError(this.#lastConflict, "timeoutMs");
       if (queue.hasHadMultipleCalls) throw this.#timeoutError(true);
@@ -216,12 +216,12 @@ export class RetriedCall {
   #handleConflict(conflict: Conflict): void {
     const isCallbackSlow = this.#lastCallbackDurationMs > OVERTAKE_AFTER_MS;
     const isConflictedRetry =
-      this.attempt > 1 && (isCallbackSlow || this.#turn?.baseState === null);
+      this.attemptNumber > 1 && (isCallbackSlow || this.#turn?.baseState === null);
     if (isConflictedRetry) this.#conflictedRetries += 1;
     this.#endTurn("conflict");
     this.#lastConflict = conflict;
-    if (this.attempt >= this.#maxAttempts) {
-      throw this.#gaveUpError(conflict, "maxAttempts", { attempts: this.attempt });
+    if (this.attemptNumber >= this.#maxAttempts) {
+      throw this.#gaveUpError(conflict, "maxAttempts", { attempts: this.attemptNumber });
     }
     const position = (this.#position ??= joinQueue(this.#calls, conflict.key));
     this.recordReply();
@@ -312,7 +312,7 @@ export class RetriedCall {
   #gaveUpError(
     { code, changedKeysText }: Conflict,
     limit: "maxAttempts" | "timeoutMs",
-    { attempts = this.attempt - 1, cause }: { attempts?: number; cause?: unknown } = {},
+    { attempts = this.attemptNumber - 1, cause }: { attempts?: number; cause?: unknown } = {},
   ): RequestError {
     const why =
       code === "compacted"

@@ -39,11 +39,11 @@ export interface Semaphore {
 export function createSemaphore(
   deps: ClientDependencies,
   name: ByteSource,
-  limit: number,
+  semaphoreLimit: number,
 ): Semaphore {
   const { name: nameBytes } = new Contenders(name);
   const value = encodeSemaphoreLimit(
-    requireWholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER),
+    requireWholeNumber("limit", semaphoreLimit, 1, Number.MAX_SAFE_INTEGER),
   );
   const parsePermitOptions = (
     options: OrDefault<LockOptions>,
@@ -52,10 +52,10 @@ export function createSemaphore(
     ...parseLockOptions(nameBytes, options, timeoutMs),
     kind: "permit",
     value,
-    limit,
+    semaphoreLimit,
   });
   return {
-    limit,
+    limit: semaphoreLimit,
     acquire: async (options = {}) =>
       new HeldLock(await acquire(deps, parsePermitOptions(options, Infinity))),
     tryAcquire: async (options = {}) => {

@@ -118,7 +118,7 @@ async function runOnce<Result>(
   if (tx.reads.compactionConflict !== null) return tx.reads.compactionConflict;
   const ttlsMs = tx.prepareCommit();
   if (ttlsMs === null) return { result };
-  const commit = await writes.ttlLeases.write(
+  const commit = await writes.ttlLeases.writeWithLeases(
     ttlsMs,
     call.remainingLimits(),
     (leaseForTtl, limits) => {
@@ -160,7 +160,7 @@ class TxAttempt implements Tx {
   #hasEnded = false;
 
   constructor(calls: ClientCalls, call: RetriedCall) {
-    this.attempt = call.attempt;
+    this.attempt = call.attemptNumber;
     this.reads = new TxReads(calls, call);
     this.signal = call.signal;
   }

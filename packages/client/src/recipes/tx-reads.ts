@@ -25,7 +25,7 @@ interface Dependency {
   readonly range: KeyRange;
   readonly condition: Compare;
   /** Whether the range is a single key that existed when it was read. */
-  readonly existed: boolean;
+  readonly isExistingSingleKey: boolean;
 }
 
 type ConflictProbe = ReturnType<typeof list>;
@@ -121,10 +121,10 @@ export class TxReads {
    */
   buildConflict(replies: readonly { kvs: readonly StoredRecord[]; count: number }[]): Conflict {
     const dependencies = [...this.#dependencies.values()];
-    const changed = dependencies.flatMap(({ range, existed }, at) => {
+    const changed = dependencies.flatMap(({ range, isExistingSingleKey }, at) => {
       const key = replies[at]?.kvs[0]?.key;
       if (key !== undefined) return [{ key, rangeEnd: NO_RANGE_END }];
-      return existed && replies[at]?.count === 0 ? [range] : [];
+      return isExistingSingleKey && replies[at]?.count === 0 ? [range] : [];
     });
     const ranges = changed.length > 0 ? changed : dependencies.map(({ range }) => range);
     const names = new Set(
@@ -137,9 +137,9 @@ export class TxReads {
     return new Conflict("conflict", ranges[0]?.key ?? NO_RANGE_END, shown + more);
   }
 
-  #addDependency(range: KeyRange, condition: Compare, existed: boolean): void {
+  #addDependency(range: KeyRange, condition: Compare, isExistingSingleKey: boolean): void {
     const name = `${keyId(range.key)} ${keyId(range.rangeEnd)}`;
-    this.#dependencies.set(name, { range, condition, existed });
+    this.#dependencies.set(name, { range, condition, isExistingSingleKey });
   }
 
   async #readSnapshot(range: KeyRange, limit: number): Promise<SnapshotRead> {

@@ -103,7 +103,7 @@ async function commit(
       : compare(key, "value", "=", found.value);
   const ttlMs = expiry?.ttlMs ?? null;
   const ttlsMs = ttlMs === null ? [] : [ttlMs];
-  const { succeeded } = await writes.ttlLeases.write(
+  const { succeeded } = await writes.ttlLeases.writeWithLeases(
     ttlsMs,
     call.remainingLimits(),
     (leaseOf, limits) => {

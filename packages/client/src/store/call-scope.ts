@@ -41,7 +41,7 @@ export class CallScope implements ClientResource {
     const { stack } = calls.context.platform;
     const fail = (code: "timeout" | "canceled", why: string): void =>
       this.end(new RequestError(code, "notApplied", { message: `${subject} ${why}` }));
-    calls.add(this);
+    calls.addResource(this);
     this.remainingLimits = trackRemainingLimits(stack, limits);
     this.#calls = calls;
     const timeoutMs = (): number => effectiveTimeoutMs(limits);

@@ -40,7 +40,7 @@ export class RecentLinearizableReads {
    * and each restore or recovery starts a new one. Revisions from different lineages cannot be
    * compared.
    */
-  static of(lineage: PinnedLineage): RecentLinearizableReads {
+  static forLineage(lineage: PinnedLineage): RecentLinearizableReads {
     const confirmations =
       RecentLinearizableReads.#BY_LINEAGE.get(lineage) ?? new RecentLinearizableReads();
     RecentLinearizableReads.#BY_LINEAGE.set(lineage, confirmations);

@@ -24,7 +24,7 @@ export function awaitDisposal(context: CallContext, release: Promise<unknown>): 
     void overdueCounts.set(context, (overdueCounts.get(context) ?? 0) + count);
   return new Promise((resolve) => {
     let state: "waiting" | "overdue" | "settled" = "waiting";
-    const fullMs = pacedMs(DISPOSAL_WAIT_MS, context.nodes.isSlow);
+    const fullMs = pacedMs(DISPOSAL_WAIT_MS, context.nodes.isSlowMode);
     const waitMs = (overdueCounts.get(context) ?? 0) > 0 ? 0 : fullMs;
     const timer = atDeadline(context.platform.stack, waitMs, () => {
       if (state === "settled") return;

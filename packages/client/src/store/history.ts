@@ -100,9 +100,9 @@ export function revisionAt(
     throw invalidArgument("time", time, "a valid Date");
   }
   const request = callRequest("RevisionAt", {
-    verb: "revisionAt",
+    operationName: "revisionAt",
     fields: () => ({ timeMs: Math.max(0, time.getTime()) }),
-    read: ({ revision }) => ({ revision }),
+    extractResult: ({ revision }) => ({ revision }),
   });
   const limits = calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
   return calls
@@ -156,9 +156,9 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
 
   #requestPage(selection: Selection, signal: AbortSignal): Promise<HistoryReply> {
     const request = callRequest("History", {
-      verb: "history",
+      operationName: "history",
       fields: () => selection,
-      read: (reply) => {
+      extractResult: (reply) => {
         this.#calls.noteRevision(reply.revision);
         return reply;
       },

@@ -116,12 +116,12 @@ export class LeaseCalls {
     const uptimeOffsetMs = readUptimeOffsetMs(platform);
     return this.#calls.write(0, limits, (session) =>
       callRequest("LeaseGrant", {
-        verb: "lease grant",
+        operationName: "lease grant",
         fields: () => {
           sentAtMs = Math.min(sentAtMs, platform.stack.nowMs());
           return { leaseId, ttlMs, session: session() };
         },
-        read: (reply) => {
+        extractResult: (reply) => {
           this.#calls.noteRevision(reply.revision);
           return { ttlMs: reply.ttlMs, sentAtMs, uptimeOffsetMs };
         },
@@ -137,12 +137,12 @@ export class LeaseCalls {
     const { platform } = this.#calls.context;
     let sent = { sentAtMs: 0, uptimeOffsetMs: 0 };
     const request = callRequest("LeaseKeepAlive", {
-      verb: "lease grant",
+      operationName: "lease grant",
       fields: () => {
         sent = { sentAtMs: platform.stack.nowMs(), uptimeOffsetMs: readUptimeOffsetMs(platform) };
         return { leaseId };
       },
-      read: ({ ttlMs }) => ({ ...sent, ttlMs }),
+      extractResult: ({ ttlMs }) => ({ ...sent, ttlMs }),
     });
     try {
       return await this.#calls.call(0, limits, request);
@@ -162,9 +162,9 @@ export class LeaseCalls {
     try {
       await this.#calls.write(0, limits, (session) =>
         callRequest("LeaseRevoke", {
-          verb: "lease revocation",
+          operationName: "lease revocation",
           fields: () => ({ leaseId, session: session() }),
-          read: (reply) => {
+          extractResult: (reply) => {
             this.#calls.noteRevision(reply.revision);
             return true;
           },
@@ -186,9 +186,9 @@ export class LeaseCalls {
       0,
       limits,
       callRequest("LeaseKeepAlive", {
-        verb: "keep-alive",
+        operationName: "keep-alive",
         fields: () => ({ leaseId }),
-        read: (reply) => ({ ttlMs: reply.ttlMs }),
+        extractResult: (reply) => ({ ttlMs: reply.ttlMs }),
       }),
     );
     return ttlMs === 0 ? null : ttlMs;
@@ -212,9 +212,12 @@ export class LeaseCalls {
         0,
         remainingLimits(),
         callRequest("LeaseTimeToLive", {
-          verb: "lease lookup",
+          operationName: "lease lookup",
           fields: () => ({ leaseId, keys: wantsKeys, ...page }),
-          read: (found) => ({ ...found, keys: found.keys.map((key) => new Uint8Array(key)) }),
+          extractResult: (found) => ({
+            ...found,
+            keys: found.keys.map((key) => new Uint8Array(key)),
+          }),
         }),
       );
       const { ttlMs, grantedTtlMs, hasMoreKeys = false } = reply;
@@ -232,9 +235,9 @@ export class LeaseCalls {
       0,
       limits,
       callRequest("Leases", {
-        verb: "lease listing",
+        operationName: "lease listing",
         fields: () => ({ acceptsJoined: true as const }),
-        read: ({ leases }) => leases,
+        extractResult: ({ leases }) => leases,
       }),
     );
   }
@@ -321,9 +324,9 @@ class HeldLeases {
 
   async #check({ id, signal }: ClientLease): Promise<void> {
     const request = callRequest("LeaseTimeToLive", {
-      verb: "lease check",
+      operationName: "lease check",
       fields: () => ({ leaseId: id, keys: false }),
-      read: ({ ttlMs }) => ({ isOver: ttlMs === null }),
+      extractResult: ({ ttlMs }) => ({ isOver: ttlMs === null }),
     });
     this.#idsBeingChecked.add(id);
     try {

@@ -131,7 +131,7 @@ export class ClientLease implements Lease, ClientResource {
     this.#leaseRequests = leases;
     this.id = lease.id;
     this.ttlMs = lease.ttlMs;
-    calls.add(this);
+    calls.addResource(this);
     this.#renew(lease);
     if (lease.keepAlive) this.#scheduleKeepAlive(lease.sentAtMs);
   }
@@ -246,19 +246,19 @@ export class ClientLease implements Lease, ClientResource {
     const { platform } = this.#calls.context;
     let sent = { sentAtMs: this.#nowMs(), uptimeOffsetMs: this.#uptimeOffsetMs };
     const request = callRequest("LeaseKeepAlive", {
-      verb: "keep-alive",
+      operationName: "keep-alive",
       fields: () => {
         sent = { sentAtMs: this.#nowMs(), uptimeOffsetMs: readUptimeOffsetMs(platform) };
         return { leaseId: this.id };
       },
-      read: ({ ttlMs }) => ({ ttlMs }),
+      extractResult: ({ ttlMs }) => ({ ttlMs }),
     });
     const remainingTtlMs = Math.max(1, this.#expiresAtMs - sent.sentAtMs);
     this.#isKeepAliveInFlight = true;
     try {
       const { ttlMs } = await this.#calls.callUnthrottled(
         { timeoutMs: remainingTtlMs, signal: this.#controller.signal },
-        { ...request, attemptBaseMs: Math.min(this.#calls.timeoutMs, remainingTtlMs) },
+        { ...request, attemptTimeoutBaseMs: Math.min(this.#calls.timeoutMs, remainingTtlMs) },
       );
       this.#lastDenialError = null;
       if (ttlMs === 0) this.end(leaseLostError(`lease ${this.id} was revoked or has expired`));

@@ -59,7 +59,7 @@ export async function queryApplication(
     // queries could otherwise block all other requests.
     ({ answer } = await calls.callUnthrottled(
       { timeoutMs: remainingWaitMs() + effectiveTimeoutMs(limits), signal: limits.signal },
-      { ...request, attemptBaseMs: effectiveTimeoutMs(limits) },
+      { ...request, attemptTimeoutBaseMs: effectiveTimeoutMs(limits) },
     ));
   }
   return answer;
@@ -79,7 +79,7 @@ function queryRequest(
 ): CallRequest<{ readonly answer: Uint8Array | null }> {
   const { nodes } = calls.context;
   return {
-    verb: "query",
+    operationName: "query",
     build: (requestId) => ({
       type: "Query",
       requestId,
@@ -89,7 +89,7 @@ function queryRequest(
       minIndex: nodes.lineage.applicationIndex,
       waitMs: longPollMs(),
     }),
-    read: (reply) => {
+    extractResult: (reply) => {
       if (reply.type !== "QueryReply") return null;
       calls.noteRevision(reply.revision);
       nodes.lineage.recordApplicationIndex(reply.appliedIndex);

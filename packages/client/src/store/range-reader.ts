@@ -108,14 +108,14 @@ export function readPage(
       ? { consistency, maxStalenessMs }
       : ({ consistency: "stale", maxStalenessMs: null } as const);
   const request = callRequest("Range", {
-    verb: "range",
+    operationName: "range",
     fields: () => ({
       ...selection,
       ...freshness,
       wantsPacked: true as const,
-      minRevision: firstPageRevision ?? calls.revision,
+      minRevision: firstPageRevision ?? calls.highestSeenRevision,
     }),
-    read: (reply) => {
+    extractResult: (reply) => {
       calls.noteRevision(reply.revision);
       return reply;
     },

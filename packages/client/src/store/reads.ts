@@ -45,16 +45,16 @@ export class Reads {
     // Other requests use the `callRequest` helper, which copies a message field by field. `get` is
     // a hot path, so it builds its message directly.
     return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passedOptions), {
-      verb: "get",
+      operationName: "get",
       build: (requestId) => ({
         type: "Get",
         requestId,
         key: keyBytes,
         consistency,
         maxStalenessMs,
-        minRevision: this.#calls.revision,
+        minRevision: this.#calls.highestSeenRevision,
       }),
-      read: this.#handleGetReply,
+      extractResult: this.#handleGetReply,
       effect: "read",
       nodeRequirement: consistency === "stale" ? "any" : "led",
       pinnedTo,

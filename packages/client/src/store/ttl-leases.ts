@@ -91,12 +91,12 @@ export class TtlLeases {
   }
 
   /**
-   * Runs `write` with a lease for each of `ttlsMs`, and retries with new leases if the cluster
-   * refuses a lease. A shared lease may be full, or hold a key that this user may not write. Any
-   * lease may expire while the write waits for a leader. The last attempt uses unshared leases, so
-   * other keys cannot make it fail.
+   * Runs `writeWithLeases` with a lease for each of `ttlsMs`, and retries with new leases if the
+   * cluster refuses a lease. A shared lease may be full, or hold a key that this user may not
+   * write. Any lease may expire while the write waits for a leader. The last attempt uses unshared
+   * leases, so other keys cannot make it fail.
    */
-  async write<Result>(
+  async writeWithLeases<Result>(
     ttlsMs: readonly number[],
     limits: RequestLimits,
     write: (leaseOf: (ttlMs: number) => LeaseId, limits: RequestLimits) => Promise<Result>,
@@ -196,9 +196,9 @@ export class TtlLeases {
     try {
       return await this.#calls.write(0, limits, (session) =>
         callRequest("LeaseGrant", {
-          verb: "lease grant",
+          operationName: "lease grant",
           fields: () => ({ leaseId, ttlMs, session: session() }),
-          read: () => leaseId,
+          extractResult: () => leaseId,
         }),
       );
     } catch (error) {

@@ -111,7 +111,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.opened = this.#opening.promise;
     // Avoid an unhandled rejection, because not every program awaits `opened`.
     this.opened.catch(() => undefined);
-    calls.add(this);
+    calls.addResource(this);
     calls.context.members.start();
     addAbortListener(options.signal, this.#onAbort);
     const unreportedError = calls.takeUnreportedHistoryError();
@@ -161,7 +161,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#discardAndClose(error);
   }
 
-  leaveNode(
+  leaveLaggingNode(
     endpoint: string,
     why: AnswerError | ConnectionError,
     betterEndpoint: string | null,
@@ -199,7 +199,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     // partitioned, or removed from the cluster.
     const watchedNodes = this.#shared.nodes;
     const preferred = this.#options.prefersLeader
-      ? nodes.leader
+      ? nodes.leaderEndpoint
       : watchedNodes.findNodeWatching(this);
     const connectedEndpoint =
       this.#failedEndpoint === null
@@ -233,7 +233,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   #openStream(endpoint: string): void {
     const { key, rangeEnd, prevKv, noPut, noDelete, progressNotify } = this.#options;
     const startRevision = this.#collector.nextRevision;
-    const minRevision = this.#calls.revision;
+    const minRevision = this.#calls.highestSeenRevision;
     const fields = { key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision };
     const optionalFields = progressNotify ? ({ wantsProgress: true } as const) : {};
     this.#stopSearching?.();

@@ -50,7 +50,7 @@ export interface ServedWatch {
    * Moves the watch off a node that lags behind the cluster. `betterEndpoint` is a node that does
    * not lag, if any is known.
    */
-  leaveNode(
+  leaveLaggingNode(
     endpoint: string,
     why: AnswerError | ConnectionError,
     betterEndpoint: string | null,
@@ -247,7 +247,7 @@ export class WatchedNodes {
     if (betterEndpoint !== null) this.#laggingNode = { endpoint, untilMs };
     const why =
       node.lastProbeError ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
-    for (const watch of node.watches) watch.leaveNode(endpoint, why, betterEndpoint);
+    for (const watch of node.watches) watch.leaveLaggingNode(endpoint, why, betterEndpoint);
   }
 }
 
@@ -295,7 +295,7 @@ class NodeProbes {
     // A successful probe tells mirrors that they are up to date. That would be wrong if the cluster
     // was rolled back and has lost revisions that a mirror holds. So the read demands at least the
     // highest revision that this client has seen.
-    const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.lineage.revision };
+    const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.lineage.highestSeenRevision };
     const probe = nodes
       .link(endpoint)
       .request((requestId) => ({ type: "Range", requestId, ...read }), {
@@ -306,7 +306,7 @@ class NodeProbes {
           const { revision } = reply;
           const receivedMs = platform.stack.nowMs();
           this.#replies = [...this.#recentReplies(), { endpoint, revision, receivedMs }];
-          RecentLinearizableReads.of(nodes.lineage).add(sentAt, revision);
+          RecentLinearizableReads.forLineage(nodes.lineage).add(sentAt, revision);
         },
         // The watches get their own failure notifications.
         onFailure: () => this.#inFlight.delete(endpoint),

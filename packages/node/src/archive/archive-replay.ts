@@ -28,7 +28,7 @@ export class ArchiveReplay {
    * Whether the time at which the replay stopped is only an estimate, because the entry just before
    * or after that point has no timestamp of its own.
    */
-  isApproximate: boolean;
+  isStopTimeApproximate: boolean;
   /**
    * False once an entry has failed to apply. The store's state then no longer matches
    * {@link lastGoodPosition}.
@@ -93,7 +93,7 @@ export class ArchiveReplay {
     this.#backupHeader = backupHeader;
     const changedMs = revisionTimeMs(store);
     const { head } = lineage;
-    this.isApproximate = changedMs === null;
+    this.isStopTimeApproximate = changedMs === null;
     this.earliestRestorableMs = changedMs ?? backupHeader.timeMs;
     this.lastCommandTimeMs = this.earliestRestorableMs;
     this.backupTimeMs = backupHeader.timeMs;
@@ -139,10 +139,10 @@ export class ArchiveReplay {
         if (atMs !== null) {
           this.#capBackupTime(atMs - 1);
           if (atMs > timeMs && entry.index > earlierIndex) {
-            this.isApproximate ||= isApproximate;
+            this.isStopTimeApproximate ||= isApproximate;
             return "goal";
           }
-          this.isApproximate = isApproximate;
+          this.isStopTimeApproximate = isApproximate;
         }
         try {
           this.#apply({ entry, timeMs: atMs, isApproximate });

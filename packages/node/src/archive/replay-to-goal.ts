@@ -139,7 +139,11 @@ async function finishReplay(
   }
   const isEndTimeUncertain =
     isAtEnd && timeMs > replay.lastCommandTimeMs && !("what" in head) && head.isLeaderTime !== true;
-  return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isEndTimeUncertain };
+  return {
+    ...restored,
+    untilMs: null,
+    isApproximate: replay.isStopTimeApproximate || isEndTimeUncertain,
+  };
 }
 
 /**

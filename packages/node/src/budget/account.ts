@@ -43,7 +43,7 @@ export interface BudgetOperations {
   readonly clock: Clock;
   poolOf(owner: Owner): Pool;
   /** Counts and describes a refusal. */
-  refuse(owner: Owner, use: MemoryUse, bytes: number): MemoryRefusal;
+  noteRefusal(owner: Owner, use: MemoryUse, bytes: number): MemoryRefusal;
   /** Counts a disconnect, and returns the reason for the client. */
   noteEviction(owner: Owner, bytes: number): string;
 }
@@ -51,7 +51,7 @@ export interface BudgetOperations {
 /** The memory that a node holds for one connection. Every charge must be released again. */
 export class Account implements PoolAccount {
   readonly usage: Usage = new Usage();
-  readonly waiting: Set<Waiter> = new Set();
+  readonly waiters: Set<Waiter> = new Set();
   user: User;
   /** When the client last sent or read part of a large message. Used to detect stalled clients. */
   lastProgressAtMs = 0;
@@ -103,7 +103,7 @@ export class Account implements PoolAccount {
     this.#pool = this.#budget.poolOf(owner);
     this.#attachToUser();
     for (const use of MEMORY_USES) this.#pool.addUsage(this, use, this.usage[use]);
-    if (this.waiting.size > 0) this.#pool.markBlocked(this);
+    if (this.waiters.size > 0) this.#pool.markBlocked(this);
     this.#pool.evictUntilWithinCapacity();
   }
 
@@ -119,7 +119,7 @@ export class Account implements PoolAccount {
   tryCharge(use: MemoryUse, bytes: number, isEssential = false): MemoryRefusal | null {
     const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
     const need = { use, bytes, isEssential: isEssential || isPrivileged };
-    if (!this.tryMakeRoom(need)) return this.#budget.refuse(this.#owner, use, bytes);
+    if (!this.tryMakeRoom(need)) return this.#budget.noteRefusal(this.#owner, use, bytes);
     this.charge(use, bytes);
     return null;
   }
@@ -199,7 +199,7 @@ export class Account implements PoolAccount {
       reservation.refuseSoon();
     } else {
       reservation.waitingSinceMs = this.#budget.clock.nowMs();
-      this.waiting.add(reservation);
+      this.waiters.add(reservation);
       this.#pool.markBlocked(this);
     }
     return reservation;
@@ -219,7 +219,7 @@ export class Account implements PoolAccount {
     if (this.isClosed) return;
     for (const use of MEMORY_USES) if (use !== "pending") this.release(use, this.usage[use]);
     this.isClosed = true;
-    for (const waiter of this.waiting) {
+    for (const waiter of this.waiters) {
       if (waiter instanceof AccountReservation) waiter.refuseSoon();
     }
     if (this.usage.total === 0) this.#pool.removeAccount(this);
@@ -241,8 +241,8 @@ export class Account implements PoolAccount {
   }
 
   #hasWaiterFor(use: MemoryUse): boolean {
-    if (this.waiting.size === 0) return false;
-    for (const waiter of this.waiting) if (waiter.use === use) return true;
+    if (this.waiters.size === 0) return false;
+    for (const waiter of this.waiters) if (waiter.use === use) return true;
     return false;
   }
 
@@ -258,7 +258,7 @@ export class Account implements PoolAccount {
 class AccountReservation implements Reservation, Waiter {
   readonly isEssential: boolean;
   readonly isUpload: boolean;
-  readonly keepsWaiting: MemoryNeed["keepsWaiting"];
+  readonly shouldKeepWaiting: MemoryNeed["shouldKeepWaiting"];
   use: MemoryUse;
   bytes: number;
   waitingSinceMs = 0;
@@ -281,7 +281,7 @@ class AccountReservation implements Reservation, Waiter {
     this.bytes = need.bytes;
     this.isEssential = need.isEssential;
     this.isUpload = need.isUpload === true;
-    this.keepsWaiting = need.keepsWaiting;
+    this.shouldKeepWaiting = need.shouldKeepWaiting;
     this.#account = account;
     this.#budget = budget;
     this.#done = done;
@@ -295,18 +295,18 @@ class AccountReservation implements Reservation, Waiter {
 
   settle(isGranted: boolean): void {
     const done = this.#done;
-    this.#account.waiting.delete(this);
+    this.#account.waiters.delete(this);
     this.#done = null;
     if (isGranted) this.grant();
-    done?.(isGranted ? null : this.#budget.refuse(this.#account.owner, this.use, this.bytes));
+    done?.(isGranted ? null : this.#budget.noteRefusal(this.#account.owner, this.use, this.bytes));
   }
 
   grantOrRefuseNow(): void {
-    if (this.#account.waiting.has(this)) this.settle(this.#account.tryMakeRoom(this));
+    if (this.#account.waiters.has(this)) this.settle(this.#account.tryMakeRoom(this));
   }
 
   refuseSoon(): void {
-    this.#account.waiting.delete(this);
+    this.#account.waiters.delete(this);
     this.#budget.clock.soon(() => this.settle(false));
   }
 
@@ -323,7 +323,7 @@ class AccountReservation implements Reservation, Waiter {
   release(): void {
     this.#done = null;
     if (this.isGranted) this.#account.release(this.use, this.bytes);
-    else this.#account.waiting.delete(this);
+    else this.#account.waiters.delete(this);
     this.isGranted = false;
   }
 }

@@ -49,7 +49,7 @@ export class MemoryBudget {
     this.#operations = {
       clock,
       poolOf: (owner) => this.#poolOf(owner),
-      refuse: (...refused) => this.#refuse(...refused),
+      noteRefusal: (...refused) => this.#refuse(...refused),
       noteEviction: (...evicted) => this.#noteEviction(...evicted),
     };
   }
@@ -62,7 +62,7 @@ export class MemoryBudget {
    * Opens an account, which tracks one connection's memory. If the budget later closes the account
    * to free memory, it calls `onEvicted`, which must close the connection.
    */
-  open(owner: Owner, onEvicted: (reason: string) => void): Account {
+  openAccount(owner: Owner, onEvicted: (reason: string) => void): Account {
     return new Account(this.#operations, owner, onEvicted);
   }
 

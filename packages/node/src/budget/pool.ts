@@ -36,7 +36,7 @@ export interface PoolAccount {
   readonly usage: Usage;
   readonly user: User;
   /** In order of arrival. */
-  readonly waiting: Set<Waiter>;
+  readonly waiters: Set<Waiter>;
   /** When the client last made progress in reading a reply or sending a request. */
   readonly lastProgressAtMs: number;
   evict(): void;
@@ -55,7 +55,7 @@ export interface Waiter {
    * Called each time the waiter has waited another {@link WAIT_MAX_MS}. The waiter is refused
    * unless this returns true.
    */
-  readonly keepsWaiting?: (() => boolean) | undefined;
+  readonly shouldKeepWaiting?: (() => boolean) | undefined;
   waitingSinceMs: number;
   /** Grants or refuses the memory, and removes the waiter from its account's queue. */
   settle(isGranted: boolean): void;
@@ -63,7 +63,7 @@ export interface Waiter {
 
 export type MemoryNeed = Pick<
   Waiter,
-  "use" | "bytes" | "isEssential" | "isUpload" | "keepsWaiting"
+  "use" | "bytes" | "isEssential" | "isUpload" | "shouldKeepWaiting"
 >;
 
 /**
@@ -92,7 +92,7 @@ export class Pool {
 
   get waitingCount(): number {
     let count = 0;
-    for (const { waiting } of this.#blockedAccounts) count += waiting.size;
+    for (const { waiters } of this.#blockedAccounts) count += waiters.size;
     return count;
   }
 
@@ -211,7 +211,7 @@ export class Pool {
     const isStalled = (account: PoolAccount): boolean => {
       const { replies, requests } = account.usage;
       // A client whose request waits for memory does not count as stalled.
-      const bytes = replies + (account.waiting.size === 0 ? requests : 0);
+      const bytes = replies + (account.waiters.size === 0 ? requests : 0);
       return (
         account !== requester &&
         bytes > CONNECTION_ALLOWANCE_BYTES &&
@@ -256,7 +256,7 @@ export class Pool {
     const heldBy = ({ usage, user }: PoolAccount): number => usage.total + user.usage.total;
     for (const account of [...this.#blockedAccounts].toSorted((a, b) => heldBy(a) - heldBy(b))) {
       const blockedUses = new Set<MemoryUse>();
-      for (const waiter of account.waiting) {
+      for (const waiter of account.waiters) {
         if (!this.#blockedAccounts.has(account)) break;
         if (blockedUses.has(waiter.use) && !waiter.isEssential) continue;
         if (this.fits(account, waiter)) {
@@ -272,7 +272,7 @@ export class Pool {
           overdueCutoffMs = -Infinity;
         }
       }
-      if (account.waiting.size === 0) this.#blockedAccounts.delete(account);
+      if (account.waiters.size === 0) this.#blockedAccounts.delete(account);
     }
   }
 
@@ -280,14 +280,14 @@ export class Pool {
     const nowMs = this.#clock.nowMs();
     this.#sweepTimer = null;
     this.#grant(nowMs - EVICT_AFTER_MS);
-    for (const { waiting } of this.#blockedAccounts) {
-      for (const waiter of waiting) {
+    for (const { waiters } of this.#blockedAccounts) {
+      for (const waiter of waiters) {
         if (waiter.waitingSinceMs > nowMs - WAIT_MAX_MS) break;
-        if (waiter.keepsWaiting?.() === true) {
+        if (waiter.shouldKeepWaiting?.() === true) {
           // The queue stays in the order of `waitingSinceMs`.
           waiter.waitingSinceMs = nowMs;
-          waiting.delete(waiter);
-          waiting.add(waiter);
+          waiters.delete(waiter);
+          waiters.add(waiter);
         } else {
           waiter.settle(false);
         }

@@ -13,7 +13,7 @@ export interface PortClient {
    * Who is currently using the connection: a `stranger` (not authenticated), an ordinary `user`, or
    * a `privileged` member or administrator.
    */
-  owner(): Owner;
+  ownerKind(): Owner;
   disconnect(): void;
 }
 
@@ -65,7 +65,8 @@ export class PortClients {
     if (this.#clients.size - unauthenticated.length <= this.#connectionsMax) {
       return unauthenticated.length > EXTRA_UNAUTHENTICATED_SLOTS ? unauthenticated[0] : undefined;
     }
-    const keepsAddedClient = added.owner().kind === "privileged" && largestGroup.at(-1) === added;
+    const keepsAddedClient =
+      added.ownerKind().kind === "privileged" && largestGroup.at(-1) === added;
     return largestGroup.at(keepsAddedClient ? -2 : -1);
   }
 
@@ -78,7 +79,7 @@ export class PortClients {
     const byUser = new Map<string, PortClient[]>();
     let largestGroup: PortClient[] = [];
     for (const client of this.#clients) {
-      const { kind, name } = client.owner();
+      const { kind, name } = client.ownerKind();
       const group = kind === "stranger" ? unauthenticated : (byUser.get(name) ?? []);
       group.push(client);
       if (kind === "stranger") continue;
@@ -90,8 +91,8 @@ export class PortClients {
 }
 
 /**
- * Whether the memory budget can hold another connection of `owner`. A user with few connections may
- * use the budget's emergency reserve, because renewing leases and deleting keys both need a
+ * Whether the memory budget can hold another connection of `owner`. A user with few connections
+ * may use the budget's emergency reserve, because renewing leases and deleting keys both need a
  * connection.
  * @param isForwarding True if a follower opens the connection to forward this user's requests. All
  * of the user's clients on that follower may renew their leases through this one connection. It
@@ -104,7 +105,7 @@ export function hasMemoryToConnect(
   isForwarding = false,
 ): boolean {
   if (owner.kind !== "user") return true;
-  const account = budget.open(owner, () => undefined);
+  const account = budget.openAccount(owner, () => undefined);
   const reserveThresholdBytes =
     budget.authenticatedPool.capacityBytes * (isForwarding ? 3 / 4 : 1 / 8);
   const mayUseReserve = account.user.usage.connections < reserveThresholdBytes;

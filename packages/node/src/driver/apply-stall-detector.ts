@@ -26,7 +26,7 @@ export class ApplyStallDetector {
   }
 
   /** Call after each event loop iteration that applied entries. */
-  applied(nowMs: number): void {
+  onBatchApplied(nowMs: number): void {
     this.#iterations += 1;
     this.#lastAppliedMs = nowMs;
   }

@@ -98,8 +98,8 @@ export class DriverSnapshots {
       stateMachine: options.stateMachine,
       clock,
       random: options.random,
-      logBytes: options.triggerLogBytes,
-      snapshotBytes: () => this.#storedBytes,
+      triggerLogBytes: options.triggerLogBytes,
+      latestSnapshotBytes: () => this.#storedBytes,
       catchUpSnapshotBytes: () => this.#sender.catchUpSnapshotBytes,
       onTaken: (name, work) => this.#onTaken(name, work),
       onRejected: (name, reason) => this.#reportRejection(null, name, reason),
@@ -126,7 +126,7 @@ export class DriverSnapshots {
     return {
       index: this.#storedPoint.lastIncludedIndex,
       bytes: this.#storedBytes,
-      takingIndex: this.#taker.takingIndex,
+      takingIndex: this.#taker.inProgressIndex,
       sending: this.#sender.progress(),
       receiving: this.#receiver.progress,
       installing: this.#restorer.progress,
@@ -173,13 +173,13 @@ export class DriverSnapshots {
       this.#pendingInstall = output.installed;
     }
     for (const chunk of output.snapshotChunks) this.#receiver.handleChunk(chunk);
-    for (const peer of output.snapshotsToSend) this.#sender.request(peer, view);
+    for (const peer of output.snapshotsToSend) this.#sender.startTransfer(peer, view);
     for (const ack of output.snapshotAcks) this.#sender.onChunkAcknowledged(ack);
   }
 
   /** Call with the core's state after each step. */
   observe(view: RaftView): void {
-    this.#sender.observe(view);
+    this.#sender.endObsoleteTransfers(view);
     this.#receiver.abandonIfCommitted(view.commitIndex);
     if (view.commitIndex >= (this.#lastRejection?.clearAtIndex ?? Infinity)) {
       this.#lastRejection = null;
@@ -196,7 +196,7 @@ export class DriverSnapshots {
   }
 
   /** Call when nothing is listening at the address of `peer`. */
-  peerDown(peer: NodeId): void {
+  onPeerDown(peer: NodeId): void {
     this.#sender.peerDown(peer);
   }
 

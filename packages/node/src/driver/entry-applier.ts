@@ -83,7 +83,7 @@ export class EntryApplier<Result> {
   }
 
   /** The state machine has been restored to `index`. */
-  restored(index: LogIndex): void {
+  onRestored(index: LogIndex): void {
     this.#lastApplied = index;
     this.#awaitsSnapshot = false;
     this.answerReads();
@@ -107,7 +107,7 @@ export class EntryApplier<Result> {
     const result = stateMachine.apply(entry);
     observer.onApplied?.(entry, result);
     proposals.onEntryApplied(entry, result, leaderId);
-    memberChanges.onOtherEntryCommitted(entry.index, leaderId);
+    memberChanges.onNonCommandCommitted(entry.index, leaderId);
   }
 
   /**
@@ -117,8 +117,8 @@ export class EntryApplier<Result> {
   #applyNonCommand(entry: LogEntry, leaderId: NodeId | null): void {
     const { observer, proposals, memberChanges } = this.#options;
     observer.onApplied?.(entry, null);
-    proposals.onOtherEntryCommitted(entry.index, leaderId);
+    proposals.onNonCommandCommitted(entry.index, leaderId);
     if (entry.kind === "configuration") memberChanges.onEntryApplied(entry, null, leaderId);
-    else memberChanges.onOtherEntryCommitted(entry.index, leaderId);
+    else memberChanges.onNonCommandCommitted(entry.index, leaderId);
   }
 }

@@ -82,7 +82,7 @@ export class PendingProposals<Result> {
    * Fails the proposal at `index`, if there is one. A no-op or a configuration was committed at
    * that index, so the proposed command can never be committed.
    */
-  onOtherEntryCommitted(index: LogIndex, leaderId: NodeId | null): void {
+  onNonCommandCommitted(index: LogIndex, leaderId: NodeId | null): void {
     this.#fail(this.#take(index), "notApplied", leaderId);
   }
 

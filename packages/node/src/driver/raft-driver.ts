@@ -461,7 +461,7 @@ export class RaftDriver<Result> {
         isDelivering: (to) => this.#transport.isDelivering?.(to) === true,
         onInput: () => this.#scheduleStep(),
         onRestored: ({ lastIncludedIndex }) => {
-          this.#applier.restored(lastIncludedIndex);
+          this.#applier.onRestored(lastIncludedIndex);
           this.#scheduleStep();
         },
       },
@@ -522,7 +522,7 @@ export class RaftDriver<Result> {
     if (refused) {
       this.#catchUpSkippedTicks();
       this.#core.peerDown(peer);
-      this.#snapshots.peerDown(peer);
+      this.#snapshots.onPeerDown(peer);
       this.#scheduleStep();
     }
   }

@@ -78,8 +78,8 @@ export class SnapshotSender {
     if (view === null) return null;
     const sizes = [...this.#transfers.values()]
       .filter(
-        ({ isReachable, wasRejected, isFullyStored, silentTicks, lastIncludedIndex }) =>
-          (isReachable && !wasRejected && silentTicks < this.#silenceTimeoutTicks) ||
+        ({ isFollowerReachable, wasRejected, isFullyStored, silentTicks, lastIncludedIndex }) =>
+          (isFollowerReachable && !wasRejected && silentTicks < this.#silenceTimeoutTicks) ||
           (isFullyStored && logContinuesFrom(lastIncludedIndex, view)),
       )
       .map(({ progress }) => progress.totalBytes);
@@ -113,10 +113,10 @@ export class SnapshotSender {
   }
 
   /** Starts or restarts sending a snapshot to `peer`. Call it only while this node is the leader. */
-  request(peer: NodeId, view: RaftView): void {
+  startTransfer(peer: NodeId, view: RaftView): void {
     const current = this.#transfers.get(peer);
     if (current !== undefined && this.#isWorthContinuing(current, view)) {
-      current.isReachable = isResponsive(view, peer);
+      current.isFollowerReachable = isResponsive(view, peer);
       current.restart();
     } else {
       this.#endTransfer(peer);
@@ -136,7 +136,7 @@ export class SnapshotSender {
     const waiting = [...this.#waitingPeers];
     this.#waitingPeers.clear();
     for (const peer of waiting) {
-      if (needsSnapshot(view, peer)) this.request(peer, view);
+      if (needsSnapshot(view, peer)) this.startTransfer(peer, view);
     }
   }
 
@@ -150,7 +150,7 @@ export class SnapshotSender {
    * no longer the leader. A transfer that is no longer worth continuing restarts with the latest
    * snapshot.
    */
-  observe(view: RaftView): void {
+  endObsoleteTransfers(view: RaftView): void {
     this.#view = view;
     if (this.#transfers.size + this.#waitingPeers.size === 0) return;
     const peersToRestart: NodeId[] = [];
@@ -168,7 +168,7 @@ export class SnapshotSender {
         });
         this.#endTransfer(peer);
       } else {
-        transfer.isReachable = isResponsive(view, peer);
+        transfer.isFollowerReachable = isResponsive(view, peer);
         // A follower that has the whole snapshot is about to install it, outdated or not.
         if (!transfer.isFullyStored && !this.#isWorthContinuing(transfer, view)) {
           peersToRestart.push(peer);
@@ -178,8 +178,8 @@ export class SnapshotSender {
     // Transfers get bandwidth in the order in which they start. The oldest transfer had priority
     // and still has to start over. So restart it last, to give the others a turn.
     const [oldestPeer, ...newerPeers] = peersToRestart;
-    for (const peer of newerPeers) this.request(peer, view);
-    if (oldestPeer !== undefined) this.request(oldestPeer, view);
+    for (const peer of newerPeers) this.startTransfer(peer, view);
+    if (oldestPeer !== undefined) this.startTransfer(oldestPeer, view);
     for (const peer of this.#waitingPeers) {
       if (!needsSnapshot(view, peer)) this.#waitingPeers.delete(peer);
     }
@@ -242,7 +242,7 @@ export class SnapshotSender {
       chunkMaxBytes,
       resendTicks,
     });
-    transfer.isReachable = isResponsive(view, to);
+    transfer.isFollowerReachable = isResponsive(view, to);
     this.#transfers.set(to, transfer);
   }
 
@@ -263,7 +263,7 @@ export class SnapshotSender {
     const transfers = [...this.#transfers.values()];
     if (this.#rateLimitTimer !== null || transfers.some(({ isReading }) => isReading)) return;
     const [next] = transfers
-      .filter(({ isReady }) => isReady)
+      .filter(({ canReadChunk }) => canReadChunk)
       .sort((one, other) => one.retransmissions - other.retransmissions);
     if (next === undefined) return;
     const waitMs = this.#nextSendMs - clock.nowMs();

@@ -86,9 +86,8 @@ const SHARED_VALUES_THRESHOLD_FACTOR = 16;
  * snapshot threshold, because a snapshot would free no disk space. The log may then grow to this
  * multiple of the threshold, which for a large state equals the snapshot's size. The multiple is
  * lower than `SHARED_VALUES_THRESHOLD_FACTOR`, because here the log keeps its own copy of each
- * value in memory.
- * The exemption does not apply if the `logBytes` option differs from its default. A custom value is
- * treated as a memory limit.
+ * value in memory. The exemption does not apply if the `triggerLogBytes` option differs from its
+ * default. A custom value is treated as a memory limit.
  */
 const ADDED_VALUES_THRESHOLD_FACTOR = 4;
 
@@ -117,9 +116,9 @@ export interface SnapshotTakerOptions {
   readonly clock: Clock;
   readonly random: Random;
   /** Bytes of applied entries that trigger a snapshot, unless the state is large. */
-  readonly logBytes: number;
+  readonly triggerLogBytes: number;
   /** Size of the latest snapshot; 0 if there is none. */
-  readonly snapshotBytes: () => number;
+  readonly latestSnapshotBytes: () => number;
   /**
    * The size of the largest snapshot that a follower is catching up from, or null if there is none.
    * Such a follower is still receiving either the snapshot or the entries after it. If those
@@ -174,7 +173,7 @@ export class SnapshotTaker {
   }
 
   /** Index of the snapshot in progress, or null. */
-  get takingIndex(): LogIndex | null {
+  get inProgressIndex(): LogIndex | null {
     return this.#job?.writer.name.lastIncludedIndex ?? null;
   }
 
@@ -182,10 +181,11 @@ export class SnapshotTaker {
   get logGrowth(): LogGrowth | null {
     if (this.#job === null) return null;
     const { writer, writtenBytes, expectedBytes } = this.#job;
-    // Use the default threshold, because a small configured `logBytes` must not throttle writes.
+    // Use the default threshold, because a small configured `triggerLogBytes` must not throttle
+    // writes.
     const totalAllowanceBytes = snapshotThresholdBytes(
       SNAPSHOT_LOG_DEFAULT_BYTES,
-      this.#options.snapshotBytes(),
+      this.#options.latestSnapshotBytes(),
     );
     const progress = writtenBytes < expectedBytes ? writtenBytes / expectedBytes : 1;
     return {
@@ -206,7 +206,7 @@ export class SnapshotTaker {
   onBatchApplied(): void {
     const job = this.#job;
     if (job === null) return;
-    job.stallDetector.applied(this.#options.clock.nowMs());
+    job.stallDetector.onBatchApplied(this.#options.clock.nowMs());
     if (job.pauseTimer !== null) this.#scheduleNextChunk(job);
   }
 
@@ -218,7 +218,7 @@ export class SnapshotTaker {
   get #thresholdBytes(): number {
     return (
       this.#jitterFactor *
-      snapshotThresholdBytes(this.#options.logBytes, this.#options.snapshotBytes())
+      snapshotThresholdBytes(this.#options.triggerLogBytes, this.#options.latestSnapshotBytes())
     );
   }
 
@@ -297,13 +297,13 @@ export class SnapshotTaker {
    * write them again.
    */
   #uncountedBytes(thresholdBytes: number): number {
-    const { stateMachine, logBytes } = this.#options;
+    const { stateMachine, triggerLogBytes } = this.#options;
     const { borrowedBytes = 0, grownBytes = 0 } = stateMachine;
     const uncountedSharedBytes = Math.min(
       borrowedBytes,
       (SHARED_VALUES_THRESHOLD_FACTOR - 1) * thresholdBytes,
     );
-    if (logBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return uncountedSharedBytes;
+    if (triggerLogBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return uncountedSharedBytes;
     // Take the maximum, not the sum, because a value may be in both `borrowedBytes` and
     // `grownBytes`.
     return Math.max(
@@ -328,7 +328,7 @@ export class SnapshotTaker {
       snapshot: stateMachine.snapshot(),
       writer: store.create(index, term, onDiscarded),
       startedMs: clock.nowMs(),
-      expectedBytes: diskSpace?.expectedSnapshotBytes ?? this.#options.snapshotBytes(),
+      expectedBytes: diskSpace?.expectedSnapshotBytes ?? this.#options.latestSnapshotBytes(),
       writtenBytes: 0,
       stallDetector: new ApplyStallDetector(clock.nowMs()),
       pauseTimer: null,

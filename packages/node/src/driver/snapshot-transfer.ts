@@ -92,7 +92,7 @@ export class SnapshotTransfer {
   }
 
   /** Whether {@link readChunk} may be called. */
-  get isReady(): boolean {
+  get canReadChunk(): boolean {
     const isWindowOpen =
       this.#sentBytes - this.#storedBytes < WINDOW_CHUNKS * this.#options.chunkMaxBytes;
     const canReadMore = !this.#isClosed && !this.#isReading && !this.#isAllSent;
@@ -134,12 +134,12 @@ export class SnapshotTransfer {
   }
 
   /** Whether the follower replies to heartbeats. While it does not, nothing is sent. */
-  set isReachable(isReachable: boolean) {
-    if (isReachable && !this.#isReachable) this.restart();
-    this.#isReachable = isReachable;
+  set isFollowerReachable(isFollowerReachable: boolean) {
+    if (isFollowerReachable && !this.#isReachable) this.restart();
+    this.#isReachable = isFollowerReachable;
   }
 
-  get isReachable(): boolean {
+  get isFollowerReachable(): boolean {
     return this.#isReachable;
   }
 

@@ -5,9 +5,9 @@ export interface TickSourceOptions {
   /** Milliseconds between ticks. */
   readonly intervalMs: number;
   /**
-   * Maximum ticks delivered at once after a stall. The rest are dropped: a paused follower must not
-   * campaign against a leader whose heartbeats it has not read yet, and a paused leader must not
-   * count the pause as its followers' silence.
+   * Maximum ticks delivered at once after a stall. The remaining ticks are dropped, for two
+   * reasons. A stalled follower must not campaign while the leader's heartbeats are still unread. A
+   * stalled leader must not count the stall as silence from its followers.
    */
   readonly burstMaxTicks: number;
   /** Ticks until an election would start, or null if none can. */

@@ -56,9 +56,9 @@ export class BackupLoader {
     this.#decoder.write(chunk);
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
-    // The application (the user's own state machine) normally needs extra memory to load its part
-    // of the backup. Leave that memory out of the estimate if the application loads in chunks: it
-    // frees each chunk after loading it, and may keep its state on disk.
+    // The application is the user's own state machine. It normally needs extra memory to load its
+    // part of the backup. Leave that memory out of the estimate if the application loads in chunks.
+    // Such an application frees each chunk once loaded, and may keep its state on disk.
     const isStreamed = loadsChunks(this.#dependencies.application ?? {});
     // The header does not give the size of the application's state. That state comes last in the
     // file, so once it has begun, all remaining bytes belong to it.

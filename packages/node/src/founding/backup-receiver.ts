@@ -50,7 +50,7 @@ export class BackupReceiver {
    * Accepts a chunk of the backup for the restore that this node has agreed to (`plan`). Returns
    * the progress, or why the backup cannot be restored.
    */
-  accept(origin: OriginId, plan: RestorePlan, chunk: UploadRequest): ReceiveProgress | string {
+  acceptChunk(origin: OriginId, plan: RestorePlan, chunk: UploadRequest): ReceiveProgress | string {
     if (this.#attempt?.origin !== origin) this.#attempt = null;
     const { state } = this.#options.restoreStaging;
     if (state?.origin === origin) {

@@ -46,7 +46,7 @@ export interface WaitingNodeOptions extends AutoJoinOptions {
    * The node's old data and the plan for the new cluster. Present only if `quorate recover` has
    * sealed the node: stopped it and frozen its log.
    */
-  readonly sealedNode?: WaitingPortOptions["sealed"];
+  readonly sealedNode?: WaitingPortOptions["sealedNode"];
   readonly meter?: WaitingPortOptions["meter"];
   readonly application?: AnyApplication | undefined;
 }
@@ -74,7 +74,7 @@ export function assembleWaitingNode(options: WaitingNodeOptions): AssembledWaiti
   const clients = new NativeClients(budget, clock, options.port.connectionsMax);
   const waitingPort = new WaitingPort({
     clients,
-    sealed: options.sealedNode,
+    sealedNode: options.sealedNode,
     node,
     identity,
     clock,
@@ -84,9 +84,9 @@ export function assembleWaitingNode(options: WaitingNodeOptions): AssembledWaiti
   security.clientRules = {
     limits: clients.limits(security.hasCertificate),
     admits: (_hello, address, presentedCertificate, isEncrypted) =>
-      clients.admits(waitingPort.ownerOf(address, presentedCertificate), isEncrypted),
+      clients.hasCapacityFor(waitingPort.ownerOf(address, presentedCertificate), isEncrypted),
   };
-  security.setMembers(initialCluster.map(({ address }) => address));
+  security.setMemberAddresses(initialCluster.map(({ address }) => address));
   return {
     node,
     listen: (host, port) =>
@@ -109,7 +109,7 @@ export function assembleJoiner(
 
 function joinDependencies(options: AutoJoinOptions): {
   search: ClusterSearch;
-  mayReplace: boolean;
+  mayReplaceMember: boolean;
 } {
   const { nodeId, identity, initialCluster, security, stack, autoReplaceMs } = options;
   const hello = { ...clientHello(nodeId, identity.bootId), clusterId: identity.clusterId };
@@ -117,5 +117,5 @@ function joinDependencies(options: AutoJoinOptions): {
   const callOptions = { dialer: security.dialer, stack, hello, timeoutMs };
   const seeds = initialCluster.map(({ address }) => address);
   const search = new ClusterSearch(callOptions, seeds, identity.address);
-  return { search, mayReplace: autoReplaceMs !== 0 };
+  return { search, mayReplaceMember: autoReplaceMs !== 0 };
 }

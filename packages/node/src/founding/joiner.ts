@@ -11,7 +11,7 @@ export interface JoinerOptions {
    * Whether this node may replace an unresponsive member that has the same name, as it must after
    * losing its data.
    */
-  readonly mayReplace: boolean;
+  readonly mayReplaceMember: boolean;
   readonly staysLearner: boolean;
   readonly search: ClusterSearch;
   readonly clock: Clock;
@@ -44,7 +44,7 @@ export class Joiner {
   }
 
   async #repeatJoinRequest(): Promise<void> {
-    const { search, mayReplace, staysLearner, log } = this.#options;
+    const { search, mayReplaceMember, staysLearner, log } = this.#options;
     const status = this.#options.status();
     const id = status.nodeId;
     if (nameOfMember(id) === id || status.retired || isCommittedVoter(status)) {
@@ -54,7 +54,11 @@ export class Joiner {
     for (const { address } of status.members) search.addAddress(address);
     const survey = await search.survey();
     if (this.#loop.isStopped) return;
-    const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner });
+    const reply = await search.askToJoin(survey, {
+      id,
+      mayReplace: mayReplaceMember,
+      staysLearner,
+    });
     if (reply === null || this.#loop.isStopped) return;
     const { state, obstacle } =
       typeof reply === "string" ? { state: null, obstacle: reply } : reply;

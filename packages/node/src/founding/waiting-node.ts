@@ -36,7 +36,7 @@ export interface WaitingNodeOptions extends RestoreDependencies {
   readonly name: NodeId;
   readonly initialCluster: readonly MemberAddress[];
   /** Whether this node may replace a silent member that has the same name. */
-  readonly mayReplace: boolean;
+  readonly mayReplaceMember: boolean;
   /**
    * Present if this node is sealed, which means that `quorate recover` has set its data aside after
    * a lost quorum. A sealed node never joins an existing cluster. It can only become an initial
@@ -204,7 +204,7 @@ export class WaitingNode {
         message: `${this.#options.name} is not reserved for this restore`,
       };
     }
-    const progress = this.#backupReceiver.accept(
+    const progress = this.#backupReceiver.acceptChunk(
       originOf(reservation),
       reservation.restore,
       request,
@@ -333,14 +333,18 @@ export class WaitingNode {
   }
 
   async #join(survey: SurveyResult): Promise<void> {
-    const { search, mayReplace, random, log } = this.#options;
+    const { search, mayReplaceMember, random, log } = this.#options;
     const id = this.#joiningId;
     // Changing the wait reason switches `this.id` to the joining id. Do that before asking to join,
     // because the leader probes this node to check that it has the id to be added.
     if (this.#waitReason === "init") {
       [this.#waitReason, this.#statusText] = ["admission", "is asking to join"];
     }
-    const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner: false });
+    const reply = await search.askToJoin(survey, {
+      id,
+      mayReplace: mayReplaceMember,
+      staysLearner: false,
+    });
     if (!this.#checkStillWaiting()) return;
     if (reply === null) {
       this.#setWaitReason("quorum", describeNoQuorum(survey));

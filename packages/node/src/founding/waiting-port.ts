@@ -42,7 +42,7 @@ export interface WaitingPortOptions {
    * Present if `quorate recover` has sealed this node: the node has stopped running Raft, and keeps
    * its old data for the recovery.
    */
-  readonly sealed?: SealedNode | undefined;
+  readonly sealedNode?: SealedNode | undefined;
   readonly meter?: Meter | undefined;
   readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
 }
@@ -131,11 +131,11 @@ export class WaitingPort {
       onBatchEnd: () => {
         connection.flush();
         admission.endBatch();
-        admission.update();
+        admission.pauseOrResume();
       },
       onDrain: () => {
         memory.recountBuffers();
-        admission.update();
+        admission.pauseOrResume();
       },
       onClose: () => {
         loginTimer?.cancel();
@@ -169,7 +169,7 @@ export class WaitingPort {
         message: "only the admin, who holds the cluster key, may run quorate recover",
       };
     }
-    if (this.#options.sealed !== undefined) {
+    if (this.#options.sealedNode !== undefined) {
       return { code: "noLeader", message: `${node.status.name} is sealed for a recovery` };
     }
     const message = `${node.status.name} has no data yet: it is waiting for the admin to run quorate init, or to join its cluster`;
@@ -212,16 +212,16 @@ export class WaitingPort {
     connection: Connection,
     request: RecoverRequest | ReadCopyRequest,
   ): Refusal | null {
-    const { node, sealed } = this.#options;
+    const { node, sealedNode } = this.#options;
     const { requestId } = request;
-    if (sealed === undefined) {
+    if (sealedNode === undefined) {
       if (request.type === "ReadCopy") {
         return { code: "conflict", message: `${node.id} has no data` };
       }
       connection.send({ type: "RecoverReply", requestId, state: null });
       return null;
     }
-    sealed.serve(request, node, (reply) => {
+    sealedNode.serve(request, node, (reply) => {
       connection.send("type" in reply ? reply : errorReply(requestId, reply));
       connection.flush();
     });

@@ -48,7 +48,7 @@ export class ApplicationCost {
   }
 
   /** The mean work of recent commands. */
-  get commandWork(): number {
+  get meanCommandWork(): number {
     return Math.floor(this.#meanCommandWork);
   }
 

@@ -48,8 +48,8 @@ export class ApplicationSave implements SavedChunks {
     const isSingleBuffer = types.isUint8Array(savedState);
     this.#iterator = isSingleBuffer ? [savedState].values() : savedState;
     this.#callbacks = callbacks;
-    // Pull the first chunk now: a generator's body starts only at its first `next()`, and it must
-    // capture the state before the next command is applied.
+    // Pull the first chunk now, because a generator's body starts only at the first `next()`. The
+    // generator must capture the state before the next command is applied.
     this.#pendingChunk = this.#pullChunk();
     if (isSingleBuffer) this.#pendingChunk = this.#pullChunk();
   }

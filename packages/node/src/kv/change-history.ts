@@ -80,10 +80,10 @@ export class ChangeHistory {
 
   /** The oldest readable revision whose time is known. */
   #oldestTimedRevision(): TimedRevision | null {
-    const { firstTimed, versions } = this.#state;
-    if (firstTimed === null) return null;
-    const revision = Math.max(firstTimed.revision, versions.compactRevision);
-    return { revision, timeMs: this.#timeOfRevision(revision) ?? firstTimed.timeMs };
+    const { firstTimedRevision, versions } = this.#state;
+    if (firstTimedRevision === null) return null;
+    const revision = Math.max(firstTimedRevision.revision, versions.compactRevision);
+    return { revision, timeMs: this.#timeOfRevision(revision) ?? firstTimedRevision.timeMs };
   }
 
   /**

@@ -235,7 +235,7 @@ export class ClientCommands {
         refusals.set(id, refusal);
         continue;
       }
-      leases.extend(id, clusterTimeMs + lease.ttlMs);
+      leases.setExpiry(id, clusterTimeMs + lease.ttlMs);
       ttls.set(id, lease.ttlMs);
     }
     return { kind: "leasesKept", revision, ttls, ...(refusals.size > 0 ? { refusals } : {}) };

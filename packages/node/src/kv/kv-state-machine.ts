@@ -371,8 +371,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
    */
   leaseKeys(id: LeaseId, after: Uint8Array = new Uint8Array(0)): Uint8Array[] {
     const { leases, versions } = this.#state;
-    versions.work += LIST_ITEM_WORK * leases.keysOf(id).size;
-    return keysInOrder(versions, leases.keysOf(id), after);
+    versions.work += LIST_ITEM_WORK * leases.keySlotsOf(id).size;
+    return keysInOrder(versions, leases.keySlotsOf(id), after);
   }
 
   /** Null if there is no such lease. */
@@ -492,7 +492,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * expect automatic compactions, so this is the compaction revision that they see.
    */
   get requestedCompaction(): number {
-    return this.#state.versions.compactedDeletes.since;
+    return this.#state.versions.compactedDeletes.sinceRevision;
   }
 
   /**
@@ -550,7 +550,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * above that number, over all sessions.
    */
   get extraReplies(): number {
-    return this.#state.sessions.extraReplies;
+    return this.#state.sessions.excessReplyCount;
   }
 
   /** The size of the application's replies that are remembered for retries. */
@@ -605,7 +605,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { proposedAtMs: timeMs } = command;
     state.setWriteTime(timeMs);
     if (timeMs !== undefined && hasFeature(state, "stamps")) {
-      state.firstTimed ??= { revision, timeMs };
+      state.firstTimedRevision ??= { revision, timeMs };
     }
     switch (command.kind) {
       case "changes":

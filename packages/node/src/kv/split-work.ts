@@ -78,7 +78,9 @@ export class SplitWork {
         this.#prepared = this.#createPreparedEntry(entry, workBudget);
       }
       if (this.#prepared.run?.advance(workBudget) === true) return true;
-      return this.#stageIfLarge(this.#prepared, workBudget) || state.advance(workBudget);
+      return (
+        this.#stageIfLarge(this.#prepared, workBudget) || state.advanceStagedWrites(workBudget)
+      );
     }
     if (!isMaintenance(data)) return false;
     if (this.#leaseExpiry === null) {
@@ -89,7 +91,7 @@ export class SplitWork {
       state.setWriteTime(command.proposedAtMs);
       this.#leaseExpiry = {
         hashBefore: state.digest(),
-        expiredLeases: state.leases.expiredAt(timeMs),
+        expiredLeases: state.leases.leasesExpiredAt(timeMs),
       };
     }
     return this.#endLeases(this.#leaseExpiry.expiredLeases, workBudget);
@@ -109,7 +111,7 @@ export class SplitWork {
   expireLeases(stopRevision: number): void {
     const { leases, clusterTimeMs } = this.#state;
     this.#endLeases(
-      this.#leaseExpiry?.expiredLeases ?? leases.expiredAt(clusterTimeMs),
+      this.#leaseExpiry?.expiredLeases ?? leases.leasesExpiredAt(clusterTimeMs),
       Infinity,
       stopRevision,
     );
@@ -160,14 +162,14 @@ export class SplitWork {
       return false;
     }
     const writeCount =
-      command.kind === "txn" ? run?.writeCount : state.leases.keysOf(command.leaseId).size;
+      command.kind === "txn" ? run?.writeCount : state.leases.keySlotsOf(command.leaseId).size;
     if ((writeCount ?? 0) * WORK_PER_WRITE <= workBudget) return false;
     const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
     if (!this.#createClientCommands(entry).wouldApply(command, timeMs)) return false;
     state.setWriteTime(command.proposedAtMs);
     state.setWriteAuthor(state.access.rightsOf(command.principal));
-    if (command.kind === "leaseRevoke") state.stage(state.deleteKeysOf(command.leaseId));
-    else if (run !== null) state.stage(run.writes());
+    if (command.kind === "leaseRevoke") state.stageWrites(state.deleteKeysOf(command.leaseId));
+    else if (run !== null) state.stageWrites(run.writeInSteps());
     return true;
   }
 
@@ -183,12 +185,12 @@ export class SplitWork {
         const next = expiredLeases.next();
         if (next.done === true) return false;
         const { id } = next.value;
-        if (state.revision >= stopRevision && state.leases.keysOf(id).size > 0) return false;
-        const isLarge = state.leases.keysOf(id).size * WORK_PER_WRITE > workBudget;
-        if (isLarge) state.stage(state.deleteKeysOf(id));
+        if (state.revision >= stopRevision && state.leases.keySlotsOf(id).size > 0) return false;
+        const isLarge = state.leases.keySlotsOf(id).size * WORK_PER_WRITE > workBudget;
+        if (isLarge) state.stageWrites(state.deleteKeysOf(id));
         this.#endingLease = id;
       }
-      if (state.advance(stopAtWork - state.versions.work)) break;
+      if (state.advanceStagedWrites(stopAtWork - state.versions.work)) break;
       state.endLease(this.#endingLease);
       this.#endingLease = null;
     }

@@ -37,7 +37,7 @@ const COMPARED_BYTES_PER_WORK = 512;
  */
 const COPIED_BYTES_PER_WORK = 4;
 
-const ONE_KEY_EXTENT: RangeSizeBounds = { leaves: 0, slots: 1, liveKeys: 1 };
+const ONE_KEY_EXTENT: RangeSizeBounds = { leaves: 0, slotCount: 1, liveKeyCount: 1 };
 const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /**
@@ -110,7 +110,7 @@ export class WorkEstimate {
   }
 
   ofRevocation(id: LeaseId): number {
-    return (WORK_PER_SCANNED_KEY + WORK_PER_KEY_DELETION) * this.#state.leases.keysOf(id).size;
+    return (WORK_PER_SCANNED_KEY + WORK_PER_KEY_DELETION) * this.#state.leases.keySlotsOf(id).size;
   }
 
   #costOfTransaction({ compare, success, failure }: Transaction): number {
@@ -132,7 +132,7 @@ export class WorkEstimate {
 
   #costOfCompare(compare: Compare): number {
     const extent = this.#extentOf(compare);
-    const bytes = compare.target === "value" ? extent.slots * compare.operand.length : 0;
+    const bytes = compare.target === "value" ? extent.slotCount * compare.operand.length : 0;
     const compareWork = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
     return this.#costOfCompareOrDeleteScan(compare, extent) + compareWork;
   }
@@ -148,7 +148,7 @@ export class WorkEstimate {
 
   #costOfDelete(range: KeyRange): number {
     const extent = this.#extentOf(range);
-    const deleted = Math.min(extent.liveKeys, this.#deletesLeft);
+    const deleted = Math.min(extent.liveKeyCount, this.#deletesLeft);
     this.#deletesLeft -= deleted;
     this.#deleteWork += WORK_PER_KEY_DELETION * deleted;
     return this.#costOfCompareOrDeleteScan(range, extent);
@@ -191,22 +191,23 @@ export class WorkEstimate {
   }
 
   /**
-   * The cost of scanning a range of the key index. The range spans `leaves` leaf nodes with `slots`
-   * keys, of which `liveKeys` are not deleted. A scan normally skips a leaf's deleted keys all at
-   * once. It must examine them one by one in the first and last leaf, and in leaves that have
-   * changed since `revision`. For each key, it also steps past the versions newer than `revision`.
+   * The cost of scanning a range of the key index. The range spans `leaves` leaf nodes with
+   * `slotCount` keys, of which `liveKeyCount` are not deleted. A scan normally skips a leaf's
+   * deleted keys all at once. It must examine them one by one in the first and last leaf, and in
+   * leaves that have changed since `revision`. For each key, it also steps past the versions newer
+   * than `revision`.
    */
   #costOfScan(
-    { leaves, slots, liveKeys }: RangeSizeBounds,
+    { leaves, slotCount, liveKeyCount }: RangeSizeBounds,
     revision: number,
     keysMax: number,
   ): { keys: number; work: number } {
     const { changes, keyCount } = this.#state.versions;
     const newerChanges =
       revision < this.#state.revision ? changes.end - changes.placeOf(revision + 1) : 0;
-    const keys = Math.min(liveKeys + newerChanges, slots, keyCount + newerChanges, keysMax);
-    const examinedSlots = Math.min(slots, LEAF_MAX_KEYS * (2 + newerChanges));
-    const walkedVersions = Math.min(newerChanges, 2 * VERSIONS_PER_SHORTCUT * slots);
+    const keys = Math.min(liveKeyCount + newerChanges, slotCount, keyCount + newerChanges, keysMax);
+    const examinedSlots = Math.min(slotCount, LEAF_MAX_KEYS * (2 + newerChanges));
+    const walkedVersions = Math.min(newerChanges, 2 * VERSIONS_PER_SHORTCUT * slotCount);
     return {
       keys,
       work: WORK_PER_SCANNED_KEY * keys + WORK_PER_LEAF * leaves + examinedSlots + walkedVersions,
@@ -217,7 +218,7 @@ export class WorkEstimate {
    * The cost of sorting a range by value. Each round of a merge sort compares every byte at most
    * once.
    */
-  #costOfSort(selection: RangeSelection, { slots }: RangeSizeBounds, revision: number): number {
+  #costOfSort(selection: RangeSelection, { slotCount }: RangeSizeBounds, revision: number): number {
     const { versions } = this.#state;
     let [count, bytes] = [0, 0];
     const scanBounds = {
@@ -232,7 +233,7 @@ export class WorkEstimate {
         return ++count <= LIMITS.scannedKeys.value;
       }) === null;
     if (!isMeasured) {
-      count = Math.min(slots, LIMITS.scannedKeys.value);
+      count = Math.min(slotCount, LIMITS.scannedKeys.value);
       bytes = Math.min(count * VALUE_MAX_BYTES, this.#storedBytes);
     }
     const rounds = Math.log2(

@@ -38,7 +38,7 @@ export class RecordingCluster extends Cluster {
       ...setup,
       config: { plainElections: true },
       coreClass: recordingCoreClass(traces, missingRule),
-      isChecked: missingRule === undefined,
+      checksInvariants: missingRule === undefined,
     });
     this.#traces = traces;
   }

@@ -116,7 +116,7 @@ export function simulateStory(name: string, hasRule: boolean): Scene[] {
   const coreClass = hasRule ? RaftCore : story.coreWithoutRule;
   // Without the rule, turn the invariant checkers off: they would stop the run at the first
   // violation, before its effects are visible.
-  const cluster = new Cluster({ ...story.setup, coreClass, isChecked: hasRule });
+  const cluster = new Cluster({ ...story.setup, coreClass, checksInvariants: hasRule });
   story.prepare(cluster);
   return Array.from(story.play(cluster), () =>
     cluster.ids.map((id) => captureNodeState(cluster, id)),

@@ -28,9 +28,9 @@ interface Dependencies {
   readonly proposer: Proposer;
   readonly clusterClock: ClusterClock;
   readonly disk: Pick<Disk, "logState">;
-  readonly roster: Pick<Roster, "supportedLevel" | "anyServesEtcd">;
+  readonly roster: Pick<Roster, "commonSupportedLevel" | "anyServesEtcd">;
   /** An operator's request not to upgrade the store's data format automatically. */
-  readonly upgradeHold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
+  readonly upgradeHold?: Pick<UpgradeHold, "blockedLevel" | "isHeld">;
 }
 
 /** Interval at which a leader checks for maintenance work. */
@@ -168,19 +168,19 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #proposeUpgradeIfAllowed({ origin, currentTerm }: RaftView): void {
     const { store, roster, upgradeHold } = this.#node;
     if (origin === null || this.#isProposing || upgradeHold?.isHeld === true) return;
-    // An operator can block automatic upgrades (`heldLevel` above 0), but `isHeld` ignores that for
-    // a new store. An old store may also look new until this leader has applied its log, so wait
-    // until then.
-    if ((upgradeHold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
+    // An operator can block automatic upgrades (`blockedLevel` above 0), but `isHeld` ignores that
+    // for a new store. An old store may also look new until this leader has applied its log, so
+    // wait until then.
+    if ((upgradeHold?.blockedLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
     // Level 2 is always safe here. The cluster has an `origin` (the unique id of its history),
     // which it gets only if every member supports level 2.
-    const level = Math.max(2, roster.supportedLevel());
+    const level = Math.max(2, roster.commonSupportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
   }
 
   /**
-   * Records in the store whether any member serves etcd's API, so that even a leader that cannot
-   * reach that member keeps the history that etcd's clients need.
+   * Records in the store whether any member serves etcd's API. A leader then keeps the history that
+   * etcd's clients need, even if it cannot reach the member that serves them.
    */
   #recordWhetherEtcdIsServed(): void {
     const { store, roster } = this.#node;
@@ -238,7 +238,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   #mayLeaseHaveExpired(): boolean {
     const { store, clusterClock } = this.#node;
-    return store.noLeaseEndsBeforeMs <= clusterClock.estimate();
+    return store.noLeaseEndsBeforeMs <= clusterClock.estimateTimeMs();
   }
 
   /** Incrementally frees the memory of compacted history, even while there are no writes. */

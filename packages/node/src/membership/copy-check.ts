@@ -33,7 +33,7 @@ export class CopyCheck {
     this.#node = node;
     this.#acknowledgements = new Acknowledgements(
       node.identity.nodeId,
-      (id) => readRefusedCopy(node.directory, id)?.acknowledged ?? null,
+      (id) => readRefusedCopy(node.directory, id)?.acknowledgedAtRefusal ?? null,
     );
   }
 
@@ -127,8 +127,8 @@ export class CopyCheck {
             id === recordedBoot?.bootId && standing === undefined,
         );
       const bootNumber = originalRunsOldRelease ? 0 : (recordedBoot?.bootNumber ?? 0);
-      const acknowledged = this.acknowledgedBy(from);
-      writeRefusedCopy(this.#node.directory, from, { bootId, bootNumber, acknowledged });
+      const acknowledgedAtRefusal = this.acknowledgedBy(from);
+      writeRefusedCopy(this.#node.directory, from, { bootId, bootNumber, acknowledgedAtRefusal });
     }
     return staleDataRefusal(from, describeLostOrCopiedData(from, evidence));
   }

@@ -17,11 +17,11 @@ const EXCLUDED_ROW = "(excluded)";
 export interface RefusedCopy {
   readonly bootId: string;
   /** The term, vote and log position that the member had acknowledged at the time of the refusal. */
-  readonly acknowledged: Acknowledged;
+  readonly acknowledgedAtRefusal: Acknowledged;
   /**
    * How many times the member was known to have started when the copy was refused. Until a later
    * start is recorded, a handshake in the member's name could come from the copy. So it must
-   * include a term and log position, to be compared with `acknowledged`.
+   * include a term and log position, to be compared with `acknowledgedAtRefusal`.
    * The value 0 waives this requirement. It is used if the member's release is too old to send a
    * term and log position.
    */
@@ -32,12 +32,15 @@ export function readRefusedCopy(directory: NodeDirectory, id: NodeId): RefusedCo
   const row = directory.peerIdentity(`(copy of ${id})`);
   if (row === null) return null;
   // The cast is safe: the row's checksum shows that this program wrote it.
-  const acknowledged = JSON.parse(row.incarnation) as Acknowledged;
-  return { bootId: row.bootId, bootNumber: row.bootNumber, acknowledged };
+  const acknowledgedAtRefusal = JSON.parse(row.incarnation) as Acknowledged;
+  return { bootId: row.bootId, bootNumber: row.bootNumber, acknowledgedAtRefusal };
 }
 
 export function writeRefusedCopy(directory: NodeDirectory, id: NodeId, copy: RefusedCopy): void {
-  const row = { incarnation: JSON.stringify(copy.acknowledged), bootNumber: copy.bootNumber };
+  const row = {
+    incarnation: JSON.stringify(copy.acknowledgedAtRefusal),
+    bootNumber: copy.bootNumber,
+  };
   directory.rememberPeer(`(copy of ${id})`, { ...row, bootId: copy.bootId }, () => undefined);
 }
 

@@ -109,7 +109,10 @@ export class Handshakes {
     this.#admission = new Admission({
       clusterId,
       nodeId,
-      members: () => ({ ...knownMembersOf(driver.view()), level: node.upgradeGuard.level }),
+      members: () => ({
+        ...knownMembersOf(driver.view()),
+        level: node.upgradeGuard.requiredPeerLevel,
+      }),
       bootstrapPeers: () => this.#peersIfBootstrapping(),
       addressOf: (id) => node.roster.addressOf(id),
       storedBootOf: (id) => directory.peerIdentity(id),
@@ -126,23 +129,18 @@ export class Handshakes {
    */
   hello(to: NodeId | null, isSnapshotConnection: boolean): Hello {
     const { etcdUrl } = this.#node;
-    const acquaintances = this.#peersIfBootstrapping()?.knownNodes ?? this.#expectedIncarnation(to);
+    const knownNodes = this.#peersIfBootstrapping()?.knownNodes ?? this.#expectedIncarnation(to);
     const { joinedOriginId } = this.#admission;
-    const hello = createHello(
-      this.#node,
-      { joinedOriginId, acquaintances },
-      to,
-      isSnapshotConnection,
-    );
+    const hello = createHello(this.#node, { joinedOriginId, knownNodes }, to, isSnapshotConnection);
     if (to === null) return hello;
-    const { exclusion, standing } = this.#node.participation;
+    const { exclusion, reportedRaftState } = this.#node.participation;
     // An excluded node still dials its peers, so that it finds out when it has been removed from
     // the cluster. But they must not admit it. So it omits `incarnation`, the id of its data
     // directory. Peers of every release refuse such a hello.
     if (exclusion !== null) return { ...hello, incarnation: null };
     return dropEpochsToFit({
       ...hello,
-      standing,
+      standing: reportedRaftState,
       ...this.#forkDetectionFields(),
       ...this.#upgradeHoldFields(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
@@ -228,7 +226,7 @@ export class Handshakes {
       refusal.code === "wrongIncarnation" ? this.#node.participation.exclusion : null;
     this.#refusalEvents.refusedBy(peer, exclusion ?? refusal);
     this.#checkSuperseded(peer, refusal);
-    if (refusal.code !== "retired" || this.isRetired) return;
+    if (refusal.code !== "retired" || this.isRemoved) return;
     this.#isReportedRetired = true;
     this.#node.telemetry.emit(retiredEvent(this.#node.driver.view().configurationIndex));
   }
@@ -273,7 +271,7 @@ export class Handshakes {
   }
 
   /** Whether the node was removed from its cluster, as far as it knows. */
-  get isRetired(): boolean {
+  get isRemoved(): boolean {
     const { driver, identity } = this.#node;
     return this.#isReportedRetired || isRetired(driver.live, identity.nodeId);
   }
@@ -287,9 +285,9 @@ export class Handshakes {
         from === hello.from && incarnation === hello.incarnation;
       this.#node.transport.recheck((known) => (isSameServer(known) ? refusal : null));
     }
-    // Tell the refused peer which origins this cluster has superseded, so that a node from before a
-    // restore or recovery finds out that it is obsolete. Always include them, because the peer's
-    // hello may not say which origin it has.
+    // Tell the refused peer which origins this cluster has superseded. A peer from before a restore
+    // or recovery then finds out that it is obsolete. Always include these origins, because the
+    // peer's hello may not state the peer's own origin.
     const { replaces } = this.#admission.lineage;
     return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
   }
@@ -302,8 +300,8 @@ export class Handshakes {
   }
 
   #upgradeHoldFields(): Pick<Hello, "heldLevel"> {
-    const { heldLevel } = this.#node.upgradeHold;
-    return heldLevel === 0 ? {} : { heldLevel };
+    const { blockedLevel } = this.#node.upgradeHold;
+    return blockedLevel === 0 ? {} : { heldLevel: blockedLevel };
   }
 
   /**

@@ -76,8 +76,9 @@ export class JoinHandler {
    */
   #removeAbandonedLearner(): void {
     const { configuration } = this.#node.driver.view();
-    // `learner` is redundant if the original `member` responds again, and one of two things holds:
-    // no operator has confirmed the replacement (it is provisional), or both have the same address.
+    // `learner` can be redundant only if the original `member` responds again. In addition, the
+    // learner must either have the member's address or be provisional. Provisional means that no
+    // operator has confirmed the replacement.
     const makesRedundant = (member: NodeId, learner: NodeId): boolean =>
       this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||

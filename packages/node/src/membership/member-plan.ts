@@ -13,7 +13,7 @@ export interface MemberChangePlan {
   /** The voters once the whole change is done. */
   readonly finalVoters: readonly NodeId[];
   /** The plan in words, for the operator. */
-  readonly steps: readonly string[];
+  readonly stepDescriptions: readonly string[];
   /**
    * The second step of a replacement: which member to remove once its successor has caught up.
    * Otherwise null.
@@ -99,7 +99,7 @@ function planAdd(
   return {
     target,
     finalVoters: asLearner ? voters : [...voters, id],
-    steps: asLearner ? [addStep] : [addStep, describePromotion(id)],
+    stepDescriptions: asLearner ? [addStep] : [addStep, describePromotion(id)],
     pendingReplacement: null,
     newAddress: { id, address, isNewMember: true, currentOwner: null },
   };
@@ -118,8 +118,14 @@ function planPromote(
   if (voters.includes(id)) {
     if (!isProvisional(id, configuration)) return `${id} is already a voter`;
     const target = { voters, learners, staging, addresses: toAddressList(knownAddresses) };
-    const steps = [`make the provisional voter ${id} permanent`];
-    return { target, finalVoters: voters, steps, pendingReplacement: null, newAddress: null };
+    const stepDescriptions = [`make the provisional voter ${id} permanent`];
+    return {
+      target,
+      finalVoters: voters,
+      stepDescriptions,
+      pendingReplacement: null,
+      newAddress: null,
+    };
   }
   if (!learners.includes(id)) return `${id} is not a member: add it first`;
   const target = {
@@ -132,7 +138,7 @@ function planPromote(
   return {
     target,
     finalVoters,
-    steps: [describePromotion(id)],
+    stepDescriptions: [describePromotion(id)],
     pendingReplacement: null,
     newAddress: null,
   };
@@ -157,8 +163,14 @@ function planRemove(
     addresses: toAddressList(knownAddresses).filter((member) => member.id !== id),
   };
   const how = voters.includes(id) ? "by joint consensus" : "in one step, because it is not a voter";
-  const steps = [`remove ${id} permanently, ${how}`];
-  return { target, finalVoters: target.voters, steps, pendingReplacement: null, newAddress: null };
+  const stepDescriptions = [`remove ${id} permanently, ${how}`];
+  return {
+    target,
+    finalVoters: target.voters,
+    stepDescriptions,
+    pendingReplacement: null,
+    newAddress: null,
+  };
 }
 
 function planAddressUpdate(
@@ -180,7 +192,7 @@ function planAddressUpdate(
   return {
     target,
     finalVoters: voters,
-    steps: [step],
+    stepDescriptions: [step],
     pendingReplacement: null,
     newAddress: { id, address, isNewMember: false, currentOwner: currentOwner ?? null },
   };
@@ -216,8 +228,8 @@ export function planReplace(
       staging: staging.filter(staysNonVoter),
       addresses: toAddressList(knownAddresses).filter((member) => member.id !== id),
     };
-    const steps = [`replace ${id} with ${withId} in one step`];
-    return { target, finalVoters, steps, pendingReplacement: null, newAddress: null };
+    const stepDescriptions = [`replace ${id} with ${withId} in one step`];
+    return { target, finalVoters, stepDescriptions, pendingReplacement: null, newAddress: null };
   }
   const isNewMember = !learners.includes(withId);
   // The new member may reuse the address of the one it replaces, as when a host has lost its disk.
@@ -235,7 +247,7 @@ export function planReplace(
       ? withAddress(knownAddresses, withId, address)
       : toAddressList(knownAddresses),
   };
-  const steps = [
+  const stepDescriptions = [
     `add ${withId} at ${knownAddresses.get(withId) ?? address} as a learner, which does not vote`,
     `replace ${id} with ${withId} in one step, once ${withId} has caught up ` +
       "(if the leader changes before then, repeat the request)",
@@ -244,7 +256,7 @@ export function planReplace(
   return {
     target,
     finalVoters,
-    steps,
+    stepDescriptions,
     pendingReplacement: { id, withId, address, force },
     newAddress,
   };

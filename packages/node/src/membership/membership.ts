@@ -97,7 +97,7 @@ export class Membership {
   }
 
   /** Call after each step of the core. Continues a replacement that this node began. */
-  observe(view: RaftView): void {
+  continueReplacement(view: RaftView): void {
     if (this.#pendingReplacement === null || this.#isSecondStepRunning) return;
     const { withId } = this.#pendingReplacement;
     if (view.role !== "leader") {
@@ -150,7 +150,7 @@ export class Membership {
     else {
       this.#checkQuorumAndPropose(
         request,
-        { ...plan, steps: [...plan.steps, ...check.steps] },
+        { ...plan, stepDescriptions: [...plan.stepDescriptions, ...check.steps] },
         done,
       );
     }
@@ -257,14 +257,14 @@ export class Membership {
       expectedConfigurationIndex: expectedIndex,
       getAbortReason,
     }: ChangeMembersRequest & AbortCheck,
-    { target, finalVoters, steps, pendingReplacement }: MemberChangePlan,
+    { target, finalVoters, stepDescriptions, pendingReplacement }: MemberChangePlan,
     done: (outcome: MembersOutcome) => void,
   ): void {
     const view = this.#node.driver.view();
     const { identity, lag } = this.#node;
     const quorumImpact = describeQuorum(view, identity.nodeId, finalVoters, lag);
-    const lines = [...steps, ...quorumImpact.lines];
-    if (!force && quorumImpact.toleranceAfter < 0) {
+    const lines = [...stepDescriptions, ...quorumImpact.summaryLines];
+    if (!force && quorumImpact.faultToleranceAfter < 0) {
       done(
         refused(
           "quorumAtRisk",

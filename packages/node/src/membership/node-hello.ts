@@ -61,7 +61,7 @@ export interface HelloSender {
    * The nodes that the sender knows and announces in its hello, each with the id of its data
    * directory. Null if it announces none.
    */
-  readonly acquaintances: readonly Founder[] | null;
+  readonly knownNodes: readonly Founder[] | null;
 }
 
 /**
@@ -74,7 +74,7 @@ export function createHello(
   to: NodeId | null,
   isSnapshotConnection: boolean,
 ): Hello {
-  const { acquaintances } = sender;
+  const { knownNodes } = sender;
   const view = node.driver.view();
   const knownMembers = knownMembersOf(view);
   const origin = knownMembers.origin?.id ?? sender.joinedOriginId;
@@ -89,7 +89,7 @@ export function createHello(
     configurationIndex: view.configurationIndex,
     ...(origin === null ? {} : { origin }),
     ...(knownMembers.isEmpty ? { isEmpty: true } : {}),
-    ...(acquaintances === null ? {} : { acquaintances }),
+    ...(knownNodes === null ? {} : { acquaintances: knownNodes }),
     ...(replaces === undefined ? {} : { replaces }),
   };
 }
@@ -145,12 +145,12 @@ function baseHello(identity: NodeIdentity): Hello {
 export function knownMembersOf(view: RaftView): KnownMembers {
   const { configuration, configurationIndex, origin, commitIndex, lastLogIndex } = view;
   const hasIntactLog = view.voteFloor === null;
-  const isCommitted = configurationIndex <= commitIndex;
+  const isConfigurationCommitted = configurationIndex <= commitIndex;
   const isEmpty = lastLogIndex === 0;
   return {
     configuration,
     configurationIndex,
-    isCommitted,
+    isConfigurationCommitted,
     origin,
     isEmpty,
     hasIntactLog,

@@ -6,9 +6,9 @@ import type { Replica } from "./replica.ts";
 
 /**
  * Decides whether this node may exchange Raft messages. A restarted node cannot know that its data
- * is current, so it first contacts its peers. If one of them shows that the data directory is a
- * stale copy, the node excludes itself: it permanently stops exchanging Raft messages with all
- * peers, including those that have not detected the copy.
+ * is current, so it first contacts its peers. If a peer shows that this node's data directory is a
+ * stale copy, this node excludes itself. An excluded node permanently stops exchanging Raft
+ * messages with all peers, even those that have not detected the copy.
  */
 export class Participation {
   readonly #node: Replica;
@@ -37,7 +37,7 @@ export class Participation {
    * data loss. If detected corruption has truncated the log, the index is the log's former end
    * (`voteFloor`), because the node still votes as if it had those entries.
    */
-  get standing(): Standing {
+  get reportedRaftState(): Standing {
     const { currentTerm, votedFor, lastLogIndex, voteFloor } = this.#node.driver.view();
     return {
       term: currentTerm,
@@ -65,7 +65,8 @@ export class Participation {
    * memory snapshot loses data, but keeps its boot id.
    */
   excludeSelfIfDataLost({ acknowledged }: Hello): void {
-    const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);
+    const loss =
+      acknowledged === undefined ? null : describeLoss(acknowledged, this.reportedRaftState);
     if (loss !== null) this.excludeSelf(describeLostOrCopiedData(this.#node.identity.nodeId, loss));
   }
 

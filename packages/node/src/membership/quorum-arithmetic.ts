@@ -9,11 +9,11 @@ export interface QuorumImpact {
    * Text for the operator: how many voters respond, and how many may fail, before, during and after
    * the change.
    */
-  readonly lines: readonly string[];
-  /** The description of the votes after the change: the last of `lines`, without its label. */
+  readonly summaryLines: readonly string[];
+  /** The description of the votes after the change: the last of `summaryLines`, without its label. */
   readonly votesAfterText: string;
   /** Voter failures tolerated after the change. Negative if too few voters are responding. */
-  readonly toleranceAfter: number;
+  readonly faultToleranceAfter: number;
 }
 
 /**
@@ -43,11 +43,15 @@ export function describeQuorum(
   if (!areVotersChanging) {
     // The voters stay the same, so count lagging voters as healthy. Otherwise their lag could block
     // the very change that would fix it, such as correcting an address.
-    const toleranceAfter = before.tolerance + lagging.length;
-    return { lines: [`votes: ${before.text}`], votesAfterText: before.text, toleranceAfter };
+    const faultToleranceAfter = before.tolerance + lagging.length;
+    return {
+      summaryLines: [`votes: ${before.text}`],
+      votesAfterText: before.text,
+      faultToleranceAfter,
+    };
   }
   return {
-    lines: [
+    summaryLines: [
       `votes before: ${before.text}`,
       `votes during: needs majorities of both the old and the new voters; ${describeTolerance(
         Math.min(before.tolerance, after.tolerance),
@@ -55,7 +59,7 @@ export function describeQuorum(
       `votes after: ${after.text}`,
     ],
     votesAfterText: after.text,
-    toleranceAfter: after.tolerance,
+    faultToleranceAfter: after.tolerance,
   };
 }
 

@@ -46,7 +46,7 @@ export class Roster {
       const address = id === identity.nodeId ? null : this.addressOf(id, view);
       return address === null ? [] : [{ id, address, told: this.#startupAddressOf(id) }];
     });
-    security.setMembers(peers.map(({ address }) => address));
+    security.setMemberAddresses(peers.map(({ address }) => address));
     transport.setPeers(peers, retired);
   }
 
@@ -54,7 +54,7 @@ export class Roster {
    * The highest store level that each member supports. When this node dials a peer, the peer
    * replies with a Hello that includes its level.
    */
-  levels(): MemberLevels {
+  supportedLevelsByMember(): MemberLevels {
     const { identity, transport } = this.#node;
     return new Map(
       this.members.map((id) => [
@@ -68,8 +68,8 @@ export class Roster {
    * The highest store level that every member supports. A disconnected member counts as level 1,
    * because it may come back running any release.
    */
-  supportedLevel(): StoreLevel {
-    const levels = [...this.levels().values()].map((level) => level ?? 1);
+  commonSupportedLevel(): StoreLevel {
+    const levels = [...this.supportedLevelsByMember().values()].map((level) => level ?? 1);
     return Math.min(NEWEST_LEVEL, ...levels) as StoreLevel;
   }
 

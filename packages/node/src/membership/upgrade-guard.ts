@@ -18,7 +18,7 @@ export class UpgradeGuard {
 
   /**
    * `onLevelRaised` must disconnect the peers whose release does not support
-   * {@link UpgradeGuard.level}.
+   * {@link UpgradeGuard.requiredPeerLevel}.
    */
   constructor(node: NodeEnvironment, onLevelRaised: () => void) {
     this.#node = node;
@@ -27,7 +27,7 @@ export class UpgradeGuard {
   }
 
   /** The level that a peer must support. */
-  get level(): number {
+  get requiredPeerLevel(): number {
     return Math.max(this.#node.store.level, this.#highestUpgrade.level);
   }
 

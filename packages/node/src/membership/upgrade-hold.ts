@@ -32,7 +32,7 @@ export class UpgradeHold {
   }
 
   /** The level that the hold blocks until an operator enables it. 0 if there is no hold. */
-  get heldLevel(): number {
+  get blockedLevel(): number {
     return Math.max(this.#node.config.holdUpgrades ? NEWEST_LEVEL : 0, this.#recordedLevel);
   }
 
@@ -43,7 +43,7 @@ export class UpgradeHold {
     // or a store written by release 0.1. That release has no `auto-join` setting, so a level 2
     // store is known to be new only if `auto-join` is set.
     const isNewCluster = store.level <= (config.autoJoin ? 2 : 1);
-    return !isNewCluster && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
+    return !isNewCluster && Math.min(this.blockedLevel, NEWEST_LEVEL) > store.level;
   }
 
   /**
@@ -51,7 +51,7 @@ export class UpgradeHold {
    * to this one can wait for the upgrade. A request that needs a higher level does not wait.
    */
   get expectedLevel(): StoreLevel {
-    return this.isHeld ? this.#node.store.level : this.#node.roster.supportedLevel();
+    return this.isHeld ? this.#node.store.level : this.#node.roster.commonSupportedLevel();
   }
 
   /** The hold's row, to copy into the new data directory during recovery. */
@@ -66,7 +66,7 @@ export class UpgradeHold {
    */
   persistRequestedHold({ heldLevel = 0 }: Pick<Hello, "heldLevel"> = {}): void {
     const { store, directory } = this.#node;
-    const level = Math.max(heldLevel, this.heldLevel);
+    const level = Math.max(heldLevel, this.blockedLevel);
     if (level <= Math.max(store.level, this.#recordedLevel)) return;
     const row = { incarnation: "-", bootNumber: level, bootId: "-" };
     directory.rememberPeer(HOLD_FAKE_PEER_ID, row, () => undefined);

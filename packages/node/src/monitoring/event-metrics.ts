@@ -116,7 +116,7 @@ export class EventMetrics implements Meter {
     this.#commitSeconds.observe(durationMs / 1000);
   }
 
-  onRejected(error: ConnectionError): void {
+  onConnectionRejected(error: ConnectionError): void {
     const reason = rejectionReason(error);
     if (reason !== null) this.#authRefusals.inc({ reason });
     this.#connectionRejections.inc({ reason: reason ?? error.refusal?.code ?? error.kind });

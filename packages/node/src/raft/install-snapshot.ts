@@ -75,7 +75,7 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
     becomeFollower(state, null);
   }
   state.outbox.dropAcksOfTruncatedEntries(1, state.persistence.lastSubmittedSequence);
-  state.log.startAfter(beforeFirst);
+  state.log.resetAfter(beforeFirst);
   state.persistence.logResetAfter(lastIncludedIndex);
   state.persistence.queueSnapshotSwitch({ point, beforeFirst, keepsLog: false });
   state.configurations.truncateFrom(1);

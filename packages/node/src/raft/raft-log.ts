@@ -96,7 +96,7 @@ export class RaftLog {
   /**
    * Drops all entries. The log then starts after `beforeFirst`, which a snapshot covers (Raft §7).
    */
-  startAfter(beforeFirst: EntryId): void {
+  resetAfter(beforeFirst: EntryId): void {
     this.#entries = [];
     this.#cumulativeBytes = [];
     this.#beforeFirst = beforeFirst;
@@ -156,7 +156,7 @@ export class RaftLog {
    * Whether another log, which ends at `otherLastEntry`, is at least as up to date as this one
    * (Raft §5.4.1).
    */
-  isUpToDate(otherLastEntry: EntryId): boolean {
+  isOtherUpToDate(otherLastEntry: EntryId): boolean {
     return isAsUpToDate(otherLastEntry, { index: this.lastIndex, term: this.lastTerm });
   }
 

@@ -179,8 +179,8 @@ export class RaftState {
     );
     this.lastApplied = snapshot.lastIncludedIndex;
     this.persistence = new Persistence(recovered.hardState, this.log.lastIndex);
-    // With lease reads, start as if the leader had just been heard from: its lease may rely on a
-    // reply that this voter sent just before it restarted.
+    // With lease reads, start as if this voter had just heard from the leader. The leader's lease
+    // may rely on a reply that this voter sent just before restarting.
     this.leaderSilenceTicks = config.leaseReads ? 0 : config.electionTicks;
     this.electionTimeoutTicks = drawElectionTimeout(this);
     this.nextReadId = random.below(2 ** 48);

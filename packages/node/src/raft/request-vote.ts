@@ -101,7 +101,7 @@ function grantVote(state: RaftState, candidateId: NodeId): void {
  */
 function checkCandidateLog(state: RaftState, request: PreVote | RequestVote): Refusal | null {
   const candidateLastEntry = { index: request.lastLogIndex, term: request.lastLogTerm };
-  if (!state.log.isUpToDate(candidateLastEntry)) return "logBehind";
+  if (!state.log.isOtherUpToDate(candidateLastEntry)) return "logBehind";
   const meetsFloor = state.voteFloor === null || isAsUpToDate(candidateLastEntry, state.voteFloor);
   return meetsFloor ? null : "belowVoteFloor";
 }

@@ -29,7 +29,7 @@ export class EventRing {
    * The sequence number to pass to `since` to get the newest `count` events, or all buffered events
    * if there are fewer.
    */
-  sequenceBefore(count: number): number {
+  sequenceBeforeLastN(count: number): number {
     return this.#newestSequence - Math.min(count, this.#newestSequence, this.#capacity);
   }
 

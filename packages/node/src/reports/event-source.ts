@@ -8,7 +8,7 @@ import { memberEvents } from "./member-events.ts";
 
 export interface EventSourceOptions extends DecisionEventsOptions {
   /** A disk write that takes longer than this is reported. */
-  readonly persistSlowMs: number;
+  readonly slowPersistThresholdMs: number;
 }
 
 /** Minimum interval between two events of a high-frequency kind: commits and slow writes. */
@@ -48,7 +48,7 @@ export class EventSource implements DriverObserver {
   onPersisted(batch: PersistBatch, durationMs: number): void {
     const nowMs = this.#options.clock.nowMs();
     if (
-      durationMs <= this.#options.persistSlowMs ||
+      durationMs <= this.#options.slowPersistThresholdMs ||
       nowMs - this.#slowWriteReportedAtMs < THROTTLE_MS
     ) {
       return;

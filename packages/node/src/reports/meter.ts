@@ -19,5 +19,5 @@ export interface Meter extends DriverObserver {
   /** A write at this leader was applied, `durationMs` after it was proposed. */
   onCommit(durationMs: number): void;
   /** A connection was rejected before its handshake completed. */
-  onRejected(error: ConnectionError): void;
+  onConnectionRejected(error: ConnectionError): void;
 }

@@ -23,7 +23,7 @@ export class StoreMonitor {
    * The leader whose state hash differed from this node's at the last comparison; null if there was
    * no difference.
    */
-  differsFrom: NodeId | null = null;
+  hashMismatchLeaderId: NodeId | null = null;
   /** 0: has space, 1: nearly full, 2: full. */
   #reportedFullness = 0;
 
@@ -41,8 +41,10 @@ export class StoreMonitor {
     this.#reportFullness();
     if (result.isConfirmed === true) this.#clearDivergenceAlarm(index);
     const { leaderId } = this.#node.driver.view();
-    if (result.difference === null || leaderId === null || this.differsFrom === leaderId) return;
-    this.differsFrom = leaderId;
+    if (result.difference === null || leaderId === null || this.hashMismatchLeaderId === leaderId) {
+      return;
+    }
+    this.hashMismatchLeaderId = leaderId;
     const { stateHash } = result.difference;
     this.#node.telemetry.emit({
       kind: "stateDiverged",
@@ -56,7 +58,7 @@ export class StoreMonitor {
 
   /** A snapshot from the leader has replaced this node's state. */
   onStateReplaced(): void {
-    this.differsFrom = null;
+    this.hashMismatchLeaderId = null;
   }
 
   /**
@@ -65,8 +67,8 @@ export class StoreMonitor {
    * The other members then differ from their leader, so they raise the alarm instead.
    */
   #clearDivergenceAlarm(index: number): void {
-    if (this.differsFrom === null) return;
-    this.differsFrom = null;
+    if (this.hashMismatchLeaderId === null) return;
+    this.hashMismatchLeaderId = null;
     this.#node.telemetry.emit({
       kind: "stateMatches",
       severity: "good",

@@ -55,7 +55,7 @@ export class Subscription implements TelemetryListener {
     const resumes = request.resume !== null && request.resume.bootId === bootId;
     this.#lastSentEventSequence = resumes
       ? Math.min(request.resume.sequence, events.newestSequence)
-      : events.sequenceBefore(request.eventBacklogMax);
+      : events.sequenceBeforeLastN(request.eventBacklogMax);
   }
 
   /** Sends the full status, then updates. */

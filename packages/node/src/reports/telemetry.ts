@@ -82,7 +82,7 @@ export class Telemetry implements DriverObserver<KvResult> {
     this.eventSource = new EventSource({
       nodeId: node.identity.nodeId,
       clock: node.clock,
-      persistSlowMs: 2 * node.identity.heartbeatIntervalMs,
+      slowPersistThresholdMs: 2 * node.identity.heartbeatIntervalMs,
       view: () => node.driver.view(),
       emit: (draft) => this.emit(draft),
     });

@@ -25,9 +25,9 @@ export interface FlagStorage {
  * The cluster's security flags, stored on disk so that a restarted node enforces them before it has
  * replayed its log.
  *
- * They are written just after the entry that changes them is applied. A crash between those two
- * steps is safe: until the node applies that entry again, it serves only state from before the
- * change, like any node that missed the entry.
+ * The node first applies an entry that changes the flags, and writes the flags just afterwards. A
+ * crash between those two steps is safe. Until the node applies the entry again, it serves only
+ * state from before the change, like any node that missed the entry.
  */
 export class DurableFlags implements SecurityFlags {
   readonly #storage: FlagStorage;

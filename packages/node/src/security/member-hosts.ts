@@ -35,7 +35,7 @@ export class MemberHosts {
   }
 
   /** Records the source `host:port` of a connection that presented a node certificate. */
-  learn(address: string): void {
+  recordSourceAddress(address: string): void {
     const ip = stripIpv4Mapping(parseAddress(address)?.host ?? "");
     this.#observedIps.delete(ip);
     this.#observedIps.add(ip);

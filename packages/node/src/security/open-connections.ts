@@ -148,13 +148,13 @@ export class OpenConnections {
     // Update the check even if a CA was only added. For `HANDSHAKE_MAX_MS` after a change, new
     // connections are checked too, and the old check would reject certificates from the new CA.
     this.#trust = { check: new TrustCheck(after), sinceMs: this.#options.stack.nowMs() };
-    const nextCaChangeMs = this.#trust.check.nextChangeMs(this.#options.wallMs());
+    const nextCaChangeMs = this.#trust.check.nextValidityChangeMs(this.#options.wallMs());
     this.#recheckAtMs = Math.min(this.#recheckAtMs, nextCaChangeMs);
     if (mayInvalidateCertificates(before, after)) this.#recheckTrustOfAll();
   }
 
   #recheckTrustOfAll(): void {
-    this.#recheckAtMs = this.#trust?.check.nextChangeMs(this.#options.wallMs()) ?? Infinity;
+    this.#recheckAtMs = this.#trust?.check.nextValidityChangeMs(this.#options.wallMs()) ?? Infinity;
     this.#awaitingTrustCheck = new Set(this.#withCertificate);
     this.#nextBatchTimer?.cancel();
     this.#checkNextBatch();

@@ -124,7 +124,7 @@ export class PortSecurity implements SecurityFlags {
   }
 
   /** Whether certificates come from the operator's own CA, and not from the cluster key. */
-  get isExternal(): boolean {
+  get usesExternalCa(): boolean {
     return this.#options.tls?.isExternal === true;
   }
 
@@ -151,7 +151,7 @@ export class PortSecurity implements SecurityFlags {
         this.isCertificateMissing ? CERTIFICATE_MISSING : options.accept(...args),
       onConnection: (connection) => {
         if (connection.remoteIdentity?.kind === "node") {
-          this.#memberHosts.learn(connection.remoteAddress);
+          this.#memberHosts.recordSourceAddress(connection.remoteAddress);
         }
         this.#trackOrClose(connection);
         return options.onConnection(connection);
@@ -194,14 +194,14 @@ export class PortSecurity implements SecurityFlags {
   /** Logs and counts a connection that was not admitted. */
   recordRejection(error: ConnectionError): void {
     this.#rejections.add(error);
-    this.#options.meter?.onRejected(error);
+    this.#options.meter?.onConnectionRejected(error);
   }
 
   /**
    * Sets the other members' `host:port`. Connections from their hosts get priority when TLS
    * handshakes have to wait.
    */
-  setMembers(addresses: readonly string[]): void {
+  setMemberAddresses(addresses: readonly string[]): void {
     if (this.hasCertificate) this.#memberHosts.set(addresses);
   }
 

@@ -43,14 +43,14 @@ export class TrustCheck {
    * supplied them, so each signature on the way to a trusted CA is verified.
    */
   accepts(chain: readonly Uint8Array[], nowMs: number): boolean {
-    const untilMs = this.nextChangeMs(nowMs);
+    const untilMs = this.nextValidityChangeMs(nowMs);
     if (untilMs !== this.#cache.untilMs) this.#cache = { untilMs, isCaTrusted: new Map() };
     const certificates = chain.map((der) => new crypto.X509Certificate(der));
     return this.#acceptsChain(certificates, nowMs);
   }
 
   /** When a trusted CA next becomes valid or expires, so that chains must be checked again. */
-  nextChangeMs(nowMs: number): number {
+  nextValidityChangeMs(nowMs: number): number {
     return Math.min(...this.#validityChangesMs.filter((atMs) => atMs > nowMs));
   }
 

@@ -44,7 +44,7 @@ export const PORT_LIMITS: PortLimits = {
 
 export interface NodeAssemblyOptions extends NodeEnvironment {
   /** The store has already been restored from the directory's snapshot. Default: it is empty. */
-  readonly isRestored?: boolean;
+  readonly isStoreRestored?: boolean;
   readonly raft: RaftConfig;
   /** Default: the driver's. */
   readonly snapshotChunkMaxBytes?: number;

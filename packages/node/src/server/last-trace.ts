@@ -5,9 +5,9 @@ import type { QuorateServer } from "./server.ts";
 
 /**
  * Saves the node's trace of recent Raft events before the node exits because of a bug. `quorate
- * record --from` reads the file, which is named after the data directory's id (`incarnation`). At
- * most two files are kept per id: one of the first crash, which may have caused the later ones, and
- * one of the latest crash. Returns the path, or null if the file could not be written.
+ * record --from` reads the file. The file is named after the data directory's id (`incarnation`).
+ * At most two files are kept per id, for the first crash and the latest crash. The first crash may
+ * have caused the later crashes. Returns the path, or null if the file could not be written.
  */
 export function saveLastTrace(server: Pick<QuorateServer, "trace">): string | null {
   try {

@@ -227,7 +227,7 @@ export class NodeAssembly implements ServiceDependencies {
       limits: this.#clients.limits(this.security.hasCertificate),
       admits: ({ from: name }, address, identity, isEncrypted) => {
         const caller = this.access.identifyWithoutAudit({ name, address, isEncrypted }, identity);
-        return this.#clients.admits(budgetOwner(caller, this.access.policy), isEncrypted);
+        return this.#clients.hasCapacityFor(budgetOwner(caller, this.access.policy), isEncrypted);
       },
     };
     this.#listener = await this.security.listen({
@@ -241,7 +241,7 @@ export class NodeAssembly implements ServiceDependencies {
   }
 
   /** The components that the front end for etcd's API depends on. */
-  etcdParts(): NodeParts {
+  etcdDependencies(): NodeParts {
     const { identity, store, clock, random, log } = this.#options;
     return {
       clusterId: identity.clusterId,
@@ -253,7 +253,7 @@ export class NodeAssembly implements ServiceDependencies {
       handshakes: this.handshakes,
       store,
       storeMaxBytes: this.config.storeLimits.maxBytes,
-      slow: this.config.slow,
+      isSlowMode: this.config.slow,
       clock,
       random,
       log,
@@ -264,7 +264,7 @@ export class NodeAssembly implements ServiceDependencies {
   begin(): void {
     const { identity, directory } = this.#options;
     const { hardState } = directory.recovered;
-    directory.requireStoreLevel(this.upgradeGuard.level);
+    directory.requireStoreLevel(this.upgradeGuard.requiredPeerLevel);
     this.upgradeHold.persistRequestedHold();
     const lastIndex = lastRecoveredIndex(directory);
     this.telemetry.emit({
@@ -400,7 +400,7 @@ export class NodeAssembly implements ServiceDependencies {
       clock: this.clock,
       random: this.random,
       stateMachine: this.store,
-      isRestored: this.#options.isRestored ?? false,
+      isRestored: this.#options.isStoreRestored ?? false,
       snapshots: directory.snapshots,
       room: this.disk.space,
       snapshotLogBytes: this.config.snapshotLogBytes,
@@ -447,8 +447,8 @@ export class NodeAssembly implements ServiceDependencies {
         if (before.configuration !== configuration) {
           this.roster.connect(view, configuration.retired);
         }
-        this.membership.observe(view);
-        this.#leadershipWaits.observe(view.role === "leader");
+        this.membership.continueReplacement(view);
+        this.#leadershipWaits.onStep(view.role === "leader");
         this.access.notifyIfMembershipChanged(configuration);
         this.#unfitLeaderHandOver.check();
         this.router.onStep(view.commitIndex);
@@ -505,7 +505,7 @@ export class NodeAssembly implements ServiceDependencies {
     // `watches.onApplied` schedules a task that queues the watch events. Schedule their sending
     // right behind that task, so that it runs before the write's own reply is flushed. A client
     // that both writes and watches then gets the events and the reply in one socket write.
-    if (this.watches.onApplied()) this.#replyScheduler.schedule();
+    if (this.watches.onApplied()) this.#replyScheduler.scheduleRound();
     this.backups.onApplied();
   }
 

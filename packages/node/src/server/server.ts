@@ -286,7 +286,7 @@ export class QuorateServer {
       identity,
       directory: storage,
       store,
-      isRestored: true,
+      isStoreRestored: true,
       raft: { ...toRaftConfig(config), nodeId },
       config: withDefaults(config),
       portLimits: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
@@ -378,7 +378,7 @@ export class QuorateServer {
     );
     await this.#listener.open();
     this.#node.begin();
-    this.#etcd?.serve(this.#node.etcdParts(), this.#node.security);
+    this.#etcd?.serve(this.#node.etcdDependencies(), this.#node.security);
     this.#setPhase("serving");
     if (this.#config.autoJoin === true) this.#startJoiner();
   }

@@ -98,7 +98,7 @@ export function finishUpgrade(
   if (role !== "leader") {
     return done({ code: leaderId === null ? "noLeader" : "notLeader", leaderId });
   }
-  const levelByMember = node.roster.levels();
+  const levelByMember = node.roster.supportedLevelsByMember();
   const targetLevel = Math.max(NEWEST_LEVEL, ...[...levelByMember.values()].map((one) => one ?? 0));
   const formats = {
     previousFormat: formatNumberOfLevel(store.level),

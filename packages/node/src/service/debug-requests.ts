@@ -89,7 +89,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
     if (trace === null) return { code: "invalid", message: "this node does not record a trace" };
     const message = trace.explainIfPageTooLarge(bootId, position);
     if (message !== null) return { code: "invalid", message };
-    return { type: "ReadTraceReply", requestId, ...trace.page(bootId, position) };
+    return { type: "ReadTraceReply", requestId, ...trace.readPage(bootId, position) };
   }
 
   measure({ requestId, durationMs }: MeasureRequest, done: (result: Result) => void): void {

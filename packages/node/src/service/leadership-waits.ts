@@ -38,7 +38,7 @@ export class LeadershipWaits {
   }
 
   /** Call after each step of the core. */
-  observe(isLeader: boolean): void {
+  onStep(isLeader: boolean): void {
     this.#isLeader = isLeader;
     if (!isLeader || this.#waits.size === 0) return;
     for (const wait of this.#waits) {

@@ -84,7 +84,7 @@ export class LeaseRequests {
         done({ code: "tooLarge", message });
         return;
       }
-      const leftMs = (lease?.endsAtMs ?? 0) - clusterClock.estimate();
+      const leftMs = (lease?.endsAtMs ?? 0) - clusterClock.estimateTimeMs();
       done({
         type: "LeaseTimeToLiveReply",
         requestId,

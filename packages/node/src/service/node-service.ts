@@ -40,7 +40,7 @@ interface Revocable {
    * Checks the caller's permission again. Call it whenever {@link AccessControl} reports a change.
    * If it returns a refusal, the stream must be ended at once.
    */
-  recheck(): Refusal | null;
+  recheckPermission(): Refusal | null;
 }
 
 export type RevocableWatch = OpenWatch & Revocable;
@@ -207,7 +207,7 @@ export class NodeService {
     request: ClientRequest,
     caller: Caller,
   ): Stream & Revocable {
-    return Object.assign(stream, { recheck: () => this.#authorize(request, caller) });
+    return Object.assign(stream, { recheckPermission: () => this.#authorize(request, caller) });
   }
 
   /**

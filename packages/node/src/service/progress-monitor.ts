@@ -137,7 +137,7 @@ export class ProgressMonitor implements DriverObserver {
     // A member that has lost its files, was removed or is banned by its peers will never learn of
     // another commit.
     const isOutOfCluster =
-      disk.lostFileDescription !== null || handshakes.isRetired || participation.exclusion !== null;
+      disk.lostFileDescription !== null || handshakes.isRemoved || participation.exclusion !== null;
     return isOutOfCluster && leaderId === null;
   }
 

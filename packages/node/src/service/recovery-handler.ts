@@ -39,8 +39,8 @@ export interface SealOptions {
 }
 
 /**
- * A member's side of `quorate recover`: it reports its log, and on request seals itself, which
- * takes it out of its cluster.
+ * A member's side of `quorate recover`. The member reports its log, and seals itself on request.
+ * Sealing takes the member out of its cluster.
  */
 export class RecoveryHandler {
   readonly #node: ServiceDependencies;

@@ -162,7 +162,7 @@ export class ReplyMemory {
     // never evicted.
     return (
       allocation.memory ??
-      (allocation.temporaryAccount ??= this.#node.access.openAccount(
+      (allocation.temporaryAccount ??= this.#node.access.openMemoryAccount(
         allocation.caller,
         () => undefined,
       ))

@@ -125,7 +125,7 @@ export class RequestRouter {
     ReadEntries: (request, done, context) => {
       const { backups } = this.#node;
       const scheduleRead = this.#createReadScheduler(request, done, context);
-      const read = (): void => done(backups.entries(request));
+      const read = (): void => done(backups.readLogEntries(request));
       scheduleRead(() => {
         if (backups.hasBacklog(request)) read();
         else this.#reads.whenUpToDate(done, read, scheduleRead);
@@ -267,9 +267,9 @@ export class RequestRouter {
   /** Rejects requests that a removed or stopping node must not serve. */
   #refusalIfRemovedOrStopping(type: UnaryRequest["type"]): Refusal | null {
     const { handshakes, driver } = this.#node;
-    if (!this.#stopping && !handshakes.isRetired) return null;
+    if (!this.#stopping && !handshakes.isRemoved) return null;
     const { answeredBy } = CLIENT_REQUESTS[type];
-    if (answeredBy !== "anyNode" && handshakes.isRetired) return { code: "notMember" };
+    if (answeredBy !== "anyNode" && handshakes.isRemoved) return { code: "notMember" };
     if (answeredBy !== "leader" || !this.#stopping) return null;
     return { code: "stopping", leaderId: driver.view().leaderId };
   }
@@ -289,7 +289,7 @@ export class RequestRouter {
   #createReadScheduler(request: UnaryRequest, done: Done, context: RequestContext): ScheduleRead {
     const { caller } = context;
     return (buildReply) =>
-      this.#readPacer.whenReadable(request, context, () => {
+      this.#readPacer.scheduleRead(request, context, () => {
         const refusal = this.#node.access.policy.authorize(request, caller);
         if (refusal === null) buildReply();
         else done(refusal);

@@ -212,7 +212,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     ...DEFAULT_TRAITS,
     pendingBytes: pendingBytesWithFrame,
     replyBytes: (_request, store) => store.applicationCost.replyBytes,
-    estimateApplyWork: (_request, _estimate, store) => store.applicationCost.commandWork,
+    estimateApplyWork: (_request, _estimate, store) => store.applicationCost.meanCommandWork,
     reservesReplyMemory: "always",
     addedBytes: ({ command }) => command.length,
   },

@@ -101,7 +101,7 @@ async function openOnce(directory: string, options: OpenStorageOptions): Promise
   });
   try {
     const opened = await readDirectory(worker, guard, options.listener ?? NO_LISTENER);
-    const lock = await DirectoryLock.announce(directory, opened.identity);
+    const lock = await DirectoryLock.listen(directory, opened.identity);
     return new SqliteStorage({ worker, memory }, opened, lock, options.onFailure);
   } catch (error) {
     await worker.terminate();

@@ -116,7 +116,7 @@ export class SqliteStorage implements Storage {
     );
     this.volume = volume;
     this.#snapshotMonitor = new SnapshotMonitor(this.snapshots, this.guard, {
-      onChange: (loss) => {
+      onLossChange: (loss) => {
         volume.markReserveUnknown();
         this.#snapshotLoss = loss;
         this.#onSnapshotLoss?.(loss);

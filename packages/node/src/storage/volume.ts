@@ -142,7 +142,7 @@ export class DataVolume implements Volume {
       if (!isOutOfSpace(error)) throw error;
       await this.#disk.remove(path);
     }
-    await this.#disk.release(handle);
+    await this.#disk.closeFile(handle);
   }
 }
 

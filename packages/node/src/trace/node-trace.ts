@@ -134,7 +134,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /**
-   * Explains why the result of {@link page} for these arguments is too large to send to a client.
+   * Explains why the result of {@link readPage} for these arguments is too large to send to a client.
    * Null if it can be sent.
    */
   explainIfPageTooLarge(bootId: string | null, position: number): string | null {
@@ -152,7 +152,7 @@ export class NodeTrace implements TraceSink {
    * oldest page. The special cursors {@link FROM_ELECTION} and {@link FROM_LATEST} start near the
    * last election and near the end.
    */
-  page(bootId: string | null, position: number): TracePage {
+  readPage(bootId: string | null, position: number): TracePage {
     const resumedSegment = bootId === this.#options.bootId ? this.#segmentAt(position) : undefined;
     const segment = resumedSegment ?? this.#firstSegment(bootId);
     assert(segment !== undefined, "the trace was read before its core was created");
@@ -178,10 +178,10 @@ export class NodeTrace implements TraceSink {
 
   /** The whole trace, as lines of a recording. */
   encodeAllPages(): Uint8Array {
-    let page = this.page(null, 0);
+    let page = this.readPage(null, 0);
     const lines = [page.line];
     while (page.hasMore) {
-      page = this.page(page.bootId, page.position);
+      page = this.readPage(page.bootId, page.position);
       lines.push(page.line);
     }
     return Buffer.concat(lines);

@@ -7,11 +7,11 @@ export interface PeerAddresses {
 }
 
 /**
- * The candidate addresses of one peer: the one in the cluster's configuration, the one that the
- * peer advertises when it connects, and the one in this node's startup options. Any of them may be
- * wrong: a typo in the configuration, a machine that has moved, a container that knows only its
- * internal network. So all are tried, starting with the most recently learned or verified. A wrong
- * address then costs time, but does not make the peer unreachable.
+ * The candidate addresses of one peer. They come from the cluster's configuration, from what the
+ * peer advertises when it connects, and from this node's startup options. Any address may be wrong:
+ * the configuration may have a typo, a machine may have moved, or a container may know only its
+ * internal network. So all addresses are tried, starting with the most recently learned or
+ * verified. A wrong address then costs time, but does not make the peer unreachable.
  */
 export class AddressCandidates {
   #givenAddresses: PeerAddresses;

@@ -185,7 +185,7 @@ export class Admission {
     // cluster had removed it.
     const hasDifferentOrigin =
       membership.origin !== null && (hello.origin ?? membership.origin.id) !== membership.origin.id;
-    if (membership.isCommitted && retired.includes(from) && !hasDifferentOrigin) {
+    if (membership.isConfigurationCommitted && retired.includes(from) && !hasDifferentOrigin) {
       const successor = voters.find((id) => nameOfMember(id) === nameOfMember(from));
       if (successor !== undefined) {
         return refuse(

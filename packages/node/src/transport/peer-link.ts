@@ -134,7 +134,7 @@ export class PeerLink {
   }
 
   /** Whether bulk data is in flight, or is waiting for the dial in progress. */
-  get isDelivering(): boolean {
+  get hasPendingBulkData(): boolean {
     return this.#connection?.isDelivering ?? this.#heldMessages.length > 0;
   }
 

@@ -67,9 +67,10 @@ export class PeerOutbox {
 }
 
 /**
- * Rewrites a heartbeat that overtakes the queued message `next`, so that it refers to the entry
- * before `next`. Otherwise it would refer to entries that the follower has not received yet: the
- * follower would reject it, and the leader would send them again (Raft §5.3).
+ * Rewrites a heartbeat that overtakes the queued message `next`. The new heartbeat refers to the
+ * entry just before the entries of `next`. The original refers to entries that the follower has not
+ * received yet. The follower would reject that heartbeat, and the leader would send the entries
+ * again (Raft §5.3).
  */
 function heartbeatBefore(next: QueuedAppend, heartbeat: AppendEntries): AppendEntries {
   return { ...heartbeat, prevLogIndex: next.prevLogIndex, prevLogTerm: next.prevLogTerm };

@@ -26,7 +26,7 @@ export interface OwnLog {
   readonly nodeId: NodeId;
   readonly configuration: Configuration;
   /** Whether the configuration is committed. Until then its removals are not final. */
-  readonly isCommitted: boolean;
+  readonly isConfigurationCommitted: boolean;
   /**
    * The record that identifies the lineage: a unique id and the initial members (`founders`). A
    * leader writes it to the log. Null until it is known to be committed.
@@ -154,9 +154,16 @@ export function checkNewMember(
  * Whether this node is certainly the only member. If so, the membership cannot change without it,
  * so a peer that it does not know cannot be a member.
  */
-function isSoleMember({ nodeId, configuration, isCommitted, hasIntactLog }: OwnLog): boolean {
+function isSoleMember({
+  nodeId,
+  configuration,
+  isConfigurationCommitted,
+  hasIntactLog,
+}: OwnLog): boolean {
   const [firstMember, ...otherMembers] = membersIn(configuration);
-  return hasIntactLog && isCommitted && firstMember === nodeId && otherMembers.length === 0;
+  return (
+    hasIntactLog && isConfigurationCommitted && firstMember === nodeId && otherMembers.length === 0
+  );
 }
 
 /**

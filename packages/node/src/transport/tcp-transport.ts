@@ -215,7 +215,7 @@ export class TcpTransport implements Transport {
   }
 
   isDelivering(to: NodeId): boolean {
-    return this.#peers.get(to)?.links.some((link) => link.isDelivering) === true;
+    return this.#peers.get(to)?.links.some((link) => link.hasPendingBulkData) === true;
   }
 
   /**

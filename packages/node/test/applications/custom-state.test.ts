@@ -8,7 +8,7 @@ test("apply: no reply is lost when a burst of replies exceeds the node's memory 
   const reply = new Uint8Array(250_000);
   const { endpoints } = await scene.cluster({
     hosts: ["n1"],
-    budgetBytes: 32 * 2 ** 20,
+    memoryBudgetBytes: 32 * 2 ** 20,
     createApplication: () => ({ ...STATELESS, apply: () => reply }),
   });
   const { client } = scene.program("user", { endpoints, timeoutMs: 60_000 });

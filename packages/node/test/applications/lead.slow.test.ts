@@ -138,7 +138,7 @@ test("client.lead: regains leadership after the cluster is restored or rebuilt",
   const { cluster, a } = await setUp(scene);
   const backup = cluster.snapshotDisks();
   const only = candidate(a.client);
-  for (const replace of [() => cluster.restore(backup), () => cluster.rebuild()]) {
+  for (const replace of [() => cluster.restore(backup), () => cluster.rebuildEmpty()]) {
     await scene.runFor(1000);
     const count = only.runs.length;
     replace();

@@ -76,7 +76,7 @@ for (const hasMetFollower of [true, false]) {
       join = scene.partition("app", [leader]);
     }
     // The node that the client has never used must lead, or the write would not go there.
-    do cluster.rebuild();
+    do cluster.rebuildEmpty();
     while ((await startTwo()) !== follower);
 
     const refused = assert.rejects(client.put("k", "2", { timeoutMs: 30_000 }), HISTORY_CHANGED);
@@ -119,7 +119,7 @@ test("after the cluster is re-created, an existing client gets one 'historyChang
   await scene.until(client.put("k", "first"));
   // The client notices by a request, and then by itself.
   for (const idleMs of [0, 12_000]) {
-    cluster.rebuild();
+    cluster.rebuildEmpty();
     await scene.start(cluster);
     await scene.runFor(idleMs);
     await assert.rejects(scene.until(client.put("k", "lost")), HISTORY_CHANGED);
@@ -133,7 +133,7 @@ for (const restarts of [0, 3]) {
     const cluster = await scene.cluster();
     const app = scene.program("app", { endpoints: cluster.endpoints });
     const lock = await scene.until(app.client.lock("m", { ttlMs: 600_000 }));
-    const backup = cluster.backUp();
+    const backup = cluster.stopAndBackUp();
     await scene.start(cluster);
     const watch = app.client.watch("k");
     await scene.until(watch.opened);
@@ -167,7 +167,7 @@ for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
     // The write races the new leader's first commit.
     for (let round = 0; round < 10; round++) {
       await scene.until(client.put("owner", "other"));
-      const backup = cluster.backUp();
+      const backup = cluster.stopAndBackUp();
       await scene.start(cluster);
       await scene.until(client.delete("owner"));
       const claim = client.transact(async (tx) => {

@@ -142,7 +142,7 @@ test("client-side cache: changes() reports each key's net change if the missed e
 
 test("client-side cache: shows the restored cluster's values after a restore, even where revision numbers are reused", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
-  const backup = cluster.backUp();
+  const backup = cluster.stopAndBackUp();
   await scene.start(cluster);
   await scene.until(writer.put("c/a", "lost"));
   await scene.until(writer.put("c/lost", ""));
@@ -173,7 +173,7 @@ test("client-side cache: after the cluster is re-created, waitFor does not confu
   await scene.until(client.put("c/a", "3"));
   const mirror = await scene.until(client.mirror(CONFIG, { json, onStateChange }));
   const join = scene.partition("app", cluster.hosts);
-  cluster.rebuild();
+  cluster.rebuildEmpty();
   await scene.start(cluster);
   await scene.until(
     scene.program("other", { endpoints: cluster.endpoints }).client.put("c/z", "9"),
@@ -265,7 +265,7 @@ test("client-side cache: opening fails on invalid options, an aborted signal or 
 test("client-side cache: after the cluster is re-created, the first attempt to open a cache fails with 'historyChanged'", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.get("c/a"));
-  cluster.rebuild();
+  cluster.rebuildEmpty();
   await scene.start(cluster);
   await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "historyChanged" });
   assert.equal((await scene.until(client.mirror(CONFIG))).size, 0);

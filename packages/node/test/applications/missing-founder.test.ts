@@ -29,7 +29,7 @@ for (const hasOrigin of [false, true]) {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.partition("app", [met]);
     const joinFirst = scene.partition("app", ["n1"]);
-    cluster.rebuild();
+    cluster.rebuildEmpty();
     await start(hasOrigin ? cluster.hosts : ["n1", unmet]);
     join();
     joinFirst();

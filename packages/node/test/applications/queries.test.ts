@@ -233,8 +233,8 @@ test("600 slow long-polling queries block neither their connection nor the node'
 });
 
 test("when long-polling queries exceed the node's memory budget, memory stays bounded and every query is still answered", async (scene) => {
-  const budgetBytes = 2 * 1024 * 1024;
-  const { leader, client, add } = await start(scene, { budgetBytes });
+  const memoryBudgetBytes = 2 * 1024 * 1024;
+  const { leader, client, add } = await start(scene, { memoryBudgetBytes });
   await add();
   const wait = (min: number) => client.query(new Uint8Array(50_000).fill(min), FOREVER);
   const many = times(45, () => wait(3));
@@ -242,7 +242,10 @@ test("when long-polling queries exceed the node's memory budget, memory stays bo
   const late = wait(2);
   await scene.runFor(200);
   const usedBytes = leader.servingNode?.budget.usedBytes ?? 0;
-  assert.ok(usedBytes > budgetBytes / 4 && usedBytes < budgetBytes, `${usedBytes} bytes`);
+  assert.ok(
+    usedBytes > memoryBudgetBytes / 4 && usedBytes < memoryBudgetBytes,
+    `${usedBytes} bytes`,
+  );
   await add();
   assert.equal((await scene.until(late))?.[0], 2);
   await add();

@@ -277,7 +277,7 @@ test("reverting keys: when the cluster has been rebuilt since the preview, the p
     { code: "historyChanged" },
   );
   await scene.runFor(500);
-  cluster.rebuild();
+  cluster.rebuildEmpty();
   await scene.start(cluster);
   // Another call of the program is the one that learns of the change.
   await assert.rejects(scene.until(client.get("app/a")), { code: "historyChanged" });

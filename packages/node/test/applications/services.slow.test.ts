@@ -105,12 +105,12 @@ test("service registry: a running instance registers again after the cluster is 
   const old = program("old");
   await scene.until(old.client.register("web", "old", { id: "1", ttlMs: 60_000 }));
   old.process.kill();
-  const backup = cluster.backUp();
+  const backup = cluster.stopAndBackUp();
   await scene.start(cluster);
   await scene.until(program("new").client.register("web", "new", WEB_1));
   await untilListed("1=new");
 
-  for (const replace of [() => cluster.restore(backup), () => cluster.rebuild()]) {
+  for (const replace of [() => cluster.restore(backup), () => cluster.rebuildEmpty()]) {
     const before = web.instances[0]?.record.lease;
     replace();
     await scene.start(cluster);

@@ -7,7 +7,7 @@ import { SIM_CONNECTIONS_MAX } from "../../../sim/src/network/sim-fabric.ts";
 import { type Scene, test } from "./scene.ts";
 
 const KIB = 1024;
-const SMALL = { budgetBytes: 4096 * KIB };
+const SMALL = { memoryBudgetBytes: 4096 * KIB };
 
 function budgetsOf({ servers }: Deployment): MemoryBudget[] {
   return servers.map(({ servingNode }) => servingNode?.budget ?? assert.fail("a node is down"));
@@ -16,7 +16,7 @@ function budgetsOf({ servers }: Deployment): MemoryBudget[] {
 /** Fills every node's budget with pending requests of `host`. Returns a function that frees them. */
 function fill(cluster: Deployment, host: string): () => void {
   const accounts = budgetsOf(cluster).map((budget) => {
-    const account = budget.open({ kind: "user", name: `host ${host}` }, () => undefined);
+    const account = budget.openAccount({ kind: "user", name: `host ${host}` }, () => undefined);
     const { capacityBytes, usage } = budget.authenticatedPool;
     account.charge("pending", (capacityBytes * 15) / 16 - usage.total);
     return account;
@@ -113,7 +113,7 @@ test("a watch resumes after the node drops it to free memory", async (scene) => 
   const losses: string[] = [];
   const watch = client.watch("k", { onDisconnect: ({ message }) => losses.push(message) });
   await scene.until(watch.opened);
-  const idle = budget.open({ kind: "user", name: "host app" }, () => assert.fail("evicted"));
+  const idle = budget.openAccount({ kind: "user", name: "host app" }, () => assert.fail("evicted"));
   idle.charge("connections", 0.75 * budget.authenticatedPool.capacityBytes);
   const { revision } = await scene.until(client.put("k", "v"));
   assert.ok(await scene.runUntil(() => losses.length > 0, 10_000));

@@ -257,7 +257,7 @@ test("transact: fails with `historyChanged` if the cluster is rebuilt between th
     code: "historyChanged",
   });
   await scene.runFor(100);
-  cluster.rebuild();
+  cluster.rebuildEmpty();
   await scene.start(cluster);
   await scene.until(other.put("n", "1"));
   // Another request of the client is the first to meet the new lineage.

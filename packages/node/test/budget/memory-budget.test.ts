@@ -16,7 +16,7 @@ function setUp() {
   const budget = new MemoryBudget({ totalBytes: 48 * MIB, clock });
   const evicted: string[] = [];
   const open = (name: string, kind: Owner["kind"] = "user") =>
-    budget.open({ kind, name }, () => evicted.push(name));
+    budget.openAccount({ kind, name }, () => evicted.push(name));
   /** Takes all that `name` can get without disconnecting anyone, on any number of connections. */
   const fill = (name: string, use: MemoryUse, kind: Owner["kind"] = "user") => {
     const accounts = [];
@@ -163,7 +163,7 @@ test("under a random workload the memory budget is not exceeded, every waiter ge
     const claims: { reservation: Reservation; replies: number; expected: number }[] = [];
     for (let step = 0; step < 600; step++) {
       if (accounts.length === 0 || random.chance(0.1)) {
-        accounts.push(budget.open(owner(), () => {}));
+        accounts.push(budget.openAccount(owner(), () => {}));
       }
       const [account, action, claim] = [pick(accounts), random.below(20), pick(claims)];
       const bytes = 2 ** random.between(6, 24);

@@ -52,7 +52,7 @@ test("PendingProposals: a proposal is dropped when an entry of another term is a
   propose("a", 4, 2);
   propose("b", 5, 2);
   pending.onEntryApplied({ index: 4, term: 3 }, "of another", "n2");
-  pending.onOtherEntryCommitted(5, "n2");
+  pending.onNonCommandCommitted(5, "n2");
   const dropped = { kind: "notApplied", code: "proposalDropped", leaderId: "n2" };
   assert.deepEqual(
     [...outcomes],

@@ -27,7 +27,7 @@ class TakerFixture {
   hasRoom = true;
   readonly taker: SnapshotTaker;
 
-  constructor(logBytes = 1000) {
+  constructor(triggerLogBytes = 1000) {
     this.taker = new SnapshotTaker({
       store: new SimSnapshotStore({
         files: this.files,
@@ -44,8 +44,8 @@ class TakerFixture {
       },
       clock: this.clock,
       random: { below: (exclusiveMax) => exclusiveMax - 1 },
-      logBytes,
-      snapshotBytes: () => this.snapshotBytes,
+      triggerLogBytes,
+      latestSnapshotBytes: () => this.snapshotBytes,
       catchUpSnapshotBytes: () => this.awaitedBytes,
       onTaken: ({ lastIncludedIndex }) => {
         this.taken.push(lastIncludedIndex);
@@ -58,7 +58,7 @@ class TakerFixture {
   /** Applies an entry, and returns the index of the snapshot that is then being taken. */
   takingAfter(index: number, bytes: number): number | null {
     this.apply(index, bytes);
-    return this.taker.takingIndex;
+    return this.taker.inProgressIndex;
   }
 
   apply(index: number, bytes: number): void {
@@ -101,7 +101,7 @@ test("SnapshotTaker: entries applied while one snapshot is being written can tri
   while (scene.calls.length > 0) scene.endCall();
   assert.deepEqual(scene.taken, [7]);
   scene.taker.startIfDue();
-  assert.equal(scene.taker.takingIndex, 8);
+  assert.equal(scene.taker.inProgressIndex, 8);
 });
 
 test("SnapshotTaker: aborting at any step deletes the file and releases the state machine", () => {
@@ -116,7 +116,7 @@ test("SnapshotTaker: aborting at any step deletes the file and releases the stat
     assert.deepEqual(scene.taken, []);
     assert.equal(scene.files.count, 0, `after ${ended} calls`);
     scene.taker.startIfDue();
-    assert.equal(scene.taker.takingIndex, null, "a received state starts the count anew");
+    assert.equal(scene.taker.inProgressIndex, null, "a received state starts the count anew");
   }
 });
 
@@ -214,7 +214,7 @@ test("SnapshotTaker: a growing state machine does not postpone the snapshot when
     const scene = new TakerFixture(limit);
     scene.machine.grownBytes = limit;
     scene.apply(1, limit);
-    assert.equal(scene.taker.takingIndex, 1);
+    assert.equal(scene.taker.inProgressIndex, 1);
   }
 });
 
@@ -230,7 +230,7 @@ test("SnapshotTaker: delays a snapshot while the state machine is freeing memory
   assert.equal(scene.takingAfter(1, 5000), null);
   scene.machine.isFreeing = false;
   scene.taker.startIfDue();
-  assert.equal(scene.taker.takingIndex, 1);
+  assert.equal(scene.taker.inProgressIndex, 1);
 });
 
 test("a node postpones a snapshot while the state machine frees memory, until the log reaches twice the snapshot threshold", () => {
@@ -242,9 +242,9 @@ test("a node postpones a snapshot while the state machine frees memory, until th
   ] as const) {
     scene.apply(first, bytes);
     scene.apply(first + 1, bytes - 100);
-    assert.equal(scene.taker.takingIndex, null);
+    assert.equal(scene.taker.inProgressIndex, null);
     scene.apply(first + 2, 100);
-    assert.equal(scene.taker.takingIndex, first + 2);
+    assert.equal(scene.taker.inProgressIndex, first + 2);
     scene.clock.pass(1);
     while (scene.calls.length > 0) scene.endCall();
   }
@@ -337,7 +337,7 @@ test("SnapshotTaker: stopping a paused snapshot leaves no file", () => {
 
 test("startEarly() starts a snapshot only if there are new entries, the disk has room and no snapshot is running", () => {
   const scene = new TakerFixture();
-  const startEarly = (): unknown => [scene.taker.startEarly(), scene.taker.takingIndex];
+  const startEarly = (): unknown => [scene.taker.startEarly(), scene.taker.inProgressIndex];
   assert.deepEqual(startEarly(), [false, null]);
   scene.apply(7, 1);
   scene.hasRoom = false;

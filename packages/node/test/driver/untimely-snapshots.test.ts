@@ -70,7 +70,7 @@ test("snapshots: if the leader takes a new snapshot just as a transfer starts, I
     state: "snapshot" as const,
     recentlyActive: true,
   }));
-  sender.request("n2", { ...view, peers });
+  sender.startTransfer("n2", { ...view, peers });
   sender.onSnapshotDurable(snapshot, { ...view, peers });
   cluster.runFor(10);
   assert.deepEqual(sent, [2]);

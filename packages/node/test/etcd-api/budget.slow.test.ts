@@ -25,7 +25,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 import { pinged, prefixOf, rawCall, statusOf } from "./raw-calls.ts";
 
 mock.method(process, "constrainedMemory", () => 512 * MIB);
-const opened = mock.method(MemoryBudget.prototype, "open");
+const opened = mock.method(MemoryBudget.prototype, "openAccount");
 const cluster = await startEtcdCluster({
   size: 1,
   settings: { "store-max-bytes": 64 * MIB },
@@ -131,17 +131,20 @@ budgetTest(
   },
 );
 
-budgetTest("etcd API methods that can be called without logging in reject large requests", async (t) => {
-  const stranger = await openSession(t, ANONYMOUS);
-  const large = Watch.request.frame({ createRequest: { key: Buffer.alloc(20_000) } });
-  for (const name of ["Authenticate", "AuthStatus", "Watch", "LeaseKeepAlive"] as const) {
-    assert.match(await callStatus(stranger, name, large), TOO_LARGE);
-    assert.match(await callStatus(stranger, name, zipped(large.subarray(5))), TOO_LARGE);
-  }
-  const json = rawCall(stranger, "/v3/auth/authenticate", { "content-type": "application/json" });
-  json.end(`{"name":"${"x".repeat(20_000)}"}`);
-  assert.match((await json.toArray()).join(""), /needs no login/u);
-});
+budgetTest(
+  "etcd API methods that can be called without logging in reject large requests",
+  async (t) => {
+    const stranger = await openSession(t, ANONYMOUS);
+    const large = Watch.request.frame({ createRequest: { key: Buffer.alloc(20_000) } });
+    for (const name of ["Authenticate", "AuthStatus", "Watch", "LeaseKeepAlive"] as const) {
+      assert.match(await callStatus(stranger, name, large), TOO_LARGE);
+      assert.match(await callStatus(stranger, name, zipped(large.subarray(5))), TOO_LARGE);
+    }
+    const json = rawCall(stranger, "/v3/auth/authenticate", { "content-type": "application/json" });
+    json.end(`{"name":"${"x".repeat(20_000)}"}`);
+    assert.match((await json.toArray()).join(""), /needs no login/u);
+  },
+);
 
 budgetTest("a user's request with too many elements is refused before it is decoded", async (t) => {
   const session = await openSession(t, ADMIN);
@@ -158,33 +161,39 @@ budgetTest("a user's request with too many elements is refused before it is deco
   assert.equal(await callStatus(session, "Txn", nested), "0");
 });
 
-budgetTest("etcd API: once a call is cancelled, its memory no longer counts against the user's memory budget", async (t) => {
-  const session = await openSession(t, ANONYMOUS);
-  const holder = createClient(t);
-  await holder.call("Lock", { name: key });
-  const watch = rawCall(session, Watch.path, { token: tokens.alice }).resume();
-  watch.write(Buffer.concat(times(100, () => Watch.request.frame({ createRequest: { key } }))));
-  const lock = rawCall(session, Lock.path, { token: tokens.bob }).end(
-    Lock.request.frame({ name: key }),
-  );
-  const half = rawCall(session, Put.path, { token: tokens.bob });
-  half.write(prefixOf(MIB));
-  const keepAlives = rawCall(session, METHODS.LeaseKeepAlive.path, {
-    token: tokens.bob,
-  }).resume();
-  keepAlives.write(
-    Buffer.concat(times(100, () => METHODS.LeaseKeepAlive.request.frame({ id: "9" }))),
-  );
-  await until("the watches", () => server.status().watches === 102, 5);
-  await until("the request", () => (usageOf("user bob")?.requests ?? 0) > MIB, 5);
-  const [alice = assert.fail(), bob = assert.fail()] = [usageOf("user alice"), usageOf("user bob")];
-  assert.ok(alice.watches > 200_000 && alice.waiters === 0 && alice.connections > 90_000);
-  assert.ok(bob.waiters > 16_000 && bob.watches === 0);
-  for (const call of [watch, lock, half, keepAlives]) call.destroy(new Error("cancelled"));
-  const { usage } = budget.authenticatedPool;
-  await until("the calls' memory", () => usage.total === usage.connections, 5);
-  assert.ok(bob.total < FLOW_CONTROL_WINDOWS.wideBytes + 4096 && !session.destroyed);
-});
+budgetTest(
+  "etcd API: once a call is cancelled, its memory no longer counts against the user's memory budget",
+  async (t) => {
+    const session = await openSession(t, ANONYMOUS);
+    const holder = createClient(t);
+    await holder.call("Lock", { name: key });
+    const watch = rawCall(session, Watch.path, { token: tokens.alice }).resume();
+    watch.write(Buffer.concat(times(100, () => Watch.request.frame({ createRequest: { key } }))));
+    const lock = rawCall(session, Lock.path, { token: tokens.bob }).end(
+      Lock.request.frame({ name: key }),
+    );
+    const half = rawCall(session, Put.path, { token: tokens.bob });
+    half.write(prefixOf(MIB));
+    const keepAlives = rawCall(session, METHODS.LeaseKeepAlive.path, {
+      token: tokens.bob,
+    }).resume();
+    keepAlives.write(
+      Buffer.concat(times(100, () => METHODS.LeaseKeepAlive.request.frame({ id: "9" }))),
+    );
+    await until("the watches", () => server.status().watches === 102, 5);
+    await until("the request", () => (usageOf("user bob")?.requests ?? 0) > MIB, 5);
+    const [alice = assert.fail(), bob = assert.fail()] = [
+      usageOf("user alice"),
+      usageOf("user bob"),
+    ];
+    assert.ok(alice.watches > 200_000 && alice.waiters === 0 && alice.connections > 90_000);
+    assert.ok(bob.waiters > 16_000 && bob.watches === 0);
+    for (const call of [watch, lock, half, keepAlives]) call.destroy(new Error("cancelled"));
+    const { usage } = budget.authenticatedPool;
+    await until("the calls' memory", () => usage.total === usage.connections, 5);
+    assert.ok(bob.total < FLOW_CONTROL_WINDOWS.wideBytes + 4096 && !session.destroyed);
+  },
+);
 
 budgetTest(
   "a large gzip request counts against the memory budget until it is decompressed, even if the client disconnects",
@@ -243,7 +252,7 @@ budgetTest(
     // Unfinished requests use up the connection's allowance, and accepted writes the rest of its user's share.
     const unfinished = times(3, () => client.stream("Put"));
     await client.call("Put", { key });
-    const filler = budget.open({ kind: "privileged", name: "user alice" }, () => undefined);
+    const filler = budget.openAccount({ kind: "privileged", name: "user alice" }, () => undefined);
     t.after(() => filler.close());
     t.after(() => filler.release("pending", filler.usage.pending));
     filler.charge(
@@ -350,7 +359,7 @@ budgetTest(
     }
     const connections = new Set(added.mock.calls.map((call) => call.arguments[0] as ApiConnection));
     const checks = [...connections].map(
-      ({ overhead }) => t.mock.method(overhead, "measureExcessBytes").mock,
+      ({ overheadMeter }) => t.mock.method(overheadMeter, "measureExcessBytes").mock,
     );
     await until("the next poll", () => checks.every((check) => check.callCount() > 0), 5);
     assert.deepEqual(
@@ -370,7 +379,7 @@ budgetTest(
     const unused = await openSession(t, ANONYMOUS);
     const goaway = once(unused, "goaway");
     const [host = assert.fail()] = budget.unauthenticatedPool.users.values();
-    const filler = budget.open(host.owner, () => undefined);
+    const filler = budget.openAccount(host.owner, () => undefined);
     t.after(() => filler.close());
     filler.charge(
       "connections",

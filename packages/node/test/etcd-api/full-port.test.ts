@@ -20,7 +20,7 @@ test("etcd port: at the connection limit, a new user takes a slot from the user 
     connectionsMax: 3,
     budget: new MemoryBudget({ totalBytes: 2 ** 26, clock: systemClock }),
     greetingTimeoutMs: GENEROUS_MS,
-    protocols: () => [],
+    alpnProtocols: () => [],
     onClient: (client) => {
       const name = users[admitted++] ?? "";
       client.isAuthenticated = true;

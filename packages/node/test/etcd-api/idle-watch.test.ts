@@ -50,7 +50,7 @@ class CompactedStore extends WatchedStore {
     const options = { prevKv: false, noPut, noDelete: false, minRevision: 0, startRevision };
     const watcher = this.hub.open(
       { type: "Watch", requestId: 1, ...rangeOf(range), ...options },
-      { ready: () => undefined, skipsCompacted: true },
+      { onWatcherReady: () => undefined, skipsCompacted: true },
     );
     assert.ok(watcher !== null);
     return watcher;

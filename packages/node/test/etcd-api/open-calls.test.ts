@@ -50,13 +50,13 @@ test("etcd API: a member ends its watches and refuses new ones when it stops app
     );
   };
   assert.ok(isAdmitted("Watch") && isAdmitted("Watch", true) && isAdmitted("LeaseKeepAlive", true));
-  calls.setStuck(true);
+  calls.setMemberStuck(true);
   assert.match(ended.join("\n"), /^Watch .*another endpoint\nWatch etcdserver: no leader$/u);
   const names = ["Watch", "Lock", "LeaseKeepAlive", "Put"] as const;
   assert.deepEqual(
     names.filter((name) => isAdmitted(name)),
     ["LeaseKeepAlive", "Put"],
   );
-  calls.setStuck(false);
+  calls.setMemberStuck(false);
   assert.ok(isAdmitted("Watch"));
 });

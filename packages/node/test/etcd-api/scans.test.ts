@@ -74,7 +74,7 @@ test("gRPC framing: neither a parsed message nor leftover bytes retain the socke
   const read = Buffer.concat([frame, frame.subarray(0, 3), Buffer.alloc(65_536)]);
   const framing = new GrpcFraming(undefined);
   framing.push(read.subarray(0, frame.length + 3));
-  assert.equal(framing.expectedBytes(), 3);
+  assert.equal(framing.nextMessageMaxBytes(), 3);
   assert.equal((framing.next() as Buffer).buffer.byteLength, 3);
-  assert.equal(framing.retain(), 3);
+  assert.equal(framing.copyBorrowedBytes(), 3);
 });

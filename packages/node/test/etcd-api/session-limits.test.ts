@@ -50,7 +50,7 @@ function recordingSessions() {
       acks.push(ack as () => void);
     };
     const limits = new SessionLimits({ destroyed: false, settings }, 128, clock);
-    return { limits, sent, acks, account: budget.open(USER, () => undefined) };
+    return { limits, sent, acks, account: budget.openAccount(USER, () => undefined) };
   };
   const expire = (): void => {
     for (const run of timers) run();
@@ -115,12 +115,12 @@ test("a user's upload limit counts only uploads in progress, not requests that t
 });
 
 /** Three uploads that fill their user's limit, and a fourth that waits. */
-function fullUploads(keepsWaiting?: () => boolean) {
+function fullUploads(shouldKeepWaiting?: () => boolean) {
   const clock = new SimClock();
   const warnings: string[] = [];
   const onShortage = (text: string): void => void warnings.push(text);
   const budget = new MemoryBudget({ totalBytes: 48 * MIB, clock, onShortage });
-  const open = () => budget.open(USER, () => undefined);
+  const open = () => budget.openAccount(USER, () => undefined);
   const uploads = times(3, () => {
     const [held, account] = [new HeldRequest(), open()];
     held.set(account, "requests", 2 * MIB);
@@ -128,7 +128,7 @@ function fullUploads(keepsWaiting?: () => boolean) {
     return held;
   });
   const need = { use: "requests", bytes: MIB, isEssential: false, isUpload: true } as const;
-  const reserve = () => open().reserveFor({ ...need, keepsWaiting }, () => undefined);
+  const reserve = () => open().reserveFor({ ...need, shouldKeepWaiting }, () => undefined);
   return { clock, warnings, uploads, reserve, waiting: reserve() };
 }
 

@@ -177,16 +177,16 @@ test("flood detection: a node closes a user's connections if together they send 
   const closed: string[] = [];
   const open = (name: string, userName: string): ((mib: number, bodyMib?: number) => void) => {
     const socket = { bytesRead: 0, bytesWritten: 0 };
-    const overhead = new OverheadMeter(socket, clock.nowMs());
+    const overheadMeter = new OverheadMeter(socket, clock.nowMs());
     const disconnect = (): void => {
       closed.push(name);
       poll.remove(connection);
     };
-    const connection = { overhead, userName, disconnect };
+    const connection = { overheadMeter, userName, disconnect };
     poll.add(connection);
     return (mib, bodyMib = 0) => {
-      overhead.addCredit(OVERHEAD_LIMITS.creditMaxBytes);
-      overhead.recordBodyBytes(bodyMib * 2 ** 20);
+      overheadMeter.addCredit(OVERHEAD_LIMITS.creditMaxBytes);
+      overheadMeter.recordBodyBytes(bodyMib * 2 ** 20);
       socket.bytesRead += (mib + bodyMib) * 2 ** 20;
     };
   };

@@ -16,7 +16,7 @@ function setUp() {
     store.txn(times(1000, (at) => put(keyAt("k", from + at), filled(300))));
   }
   const accountOf = (name: string): Account =>
-    store.budget.open({ kind: "user", name }, () => assert.fail("evicted"));
+    store.budget.openAccount({ kind: "user", name }, () => assert.fail("evicted"));
   const watch = (fields: Partial<WatchCreateRequest> = {}): Client => {
     const client = store.open(ADMIN, accountOf("watcher"));
     client.create("k..l", { prevKv: true, ...fields });

@@ -261,7 +261,7 @@ test("Watch: events are delayed until the memory budget has space for them", () 
   client.create("k");
   client.create("z");
   client.read();
-  const writer = budget.open({ kind: "user", name: "writer" }, () => assert.fail());
+  const writer = budget.openAccount({ kind: "user", name: "writer" }, () => assert.fail());
   writer.charge("pending", budget.authenticatedPool.capacityBytes - MIB);
   store.put("k");
   clock.pass(10_000);

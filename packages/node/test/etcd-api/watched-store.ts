@@ -39,7 +39,7 @@ export class WatchedStore extends SecuredStore {
     super();
     const { machine: store, clock } = this;
     this.budget = new MemoryBudget({ totalBytes: budgetBytes, clock });
-    this.account = this.budget.open({ kind: "user", name: "watcher" }, () =>
+    this.account = this.budget.openAccount({ kind: "user", name: "watcher" }, () =>
       assert.fail("evicted"),
     );
     const node = testNode({

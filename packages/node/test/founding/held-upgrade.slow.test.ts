@@ -48,8 +48,11 @@ function untilAll(site: SimSite, format: number, isUpgradeHeld: boolean): Promis
   );
 }
 
-async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0]): Promise<string> {
-  const { result } = await site.request(async (client) => ({
+async function refusalOf(
+  site: SimSite,
+  send: Parameters<SimSite["requestWithRetries"]>[0],
+): Promise<string> {
+  const { result } = await site.requestWithRetries(async (client) => ({
     result: await resultOrError(send(client)),
   }));
   assert.ok(result instanceof RequestError);
@@ -72,7 +75,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       () => restart(site.hosts),
       () => wipe(random.pick(site.hosts)),
       () => wipe(n1),
-      () => site.request((client) => client.moveLeader()),
+      () => site.requestWithRetries((client) => client.moveLeader()),
     ];
     for (let count = 0; count < 6; count++) {
       await random.pick(events)();
@@ -80,7 +83,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       await site.testbed.runFor(1000);
       await untilAll(site, PREVIOUS, true);
     }
-    await site.request((client) => client.finishUpgrade());
+    await site.requestWithRetries((client) => client.finishUpgrade());
     await untilAll(site, NEWEST, false);
     await site.checkAcknowledgedWrites();
   });
@@ -103,12 +106,15 @@ test("finishing a deferred format upgrade requires every member to be up, suppor
   );
   n3.start();
   const moved = { previousFormat: PREVIOUS, format: NEWEST };
-  assert.deepEqual(await site.request((client) => client.finishUpgrade({ dryRun: true })), moved);
+  assert.deepEqual(
+    await site.requestWithRetries((client) => client.finishUpgrade({ dryRun: true })),
+    moved,
+  );
   await site.testbed.runFor(1000);
   await untilAll(site, PREVIOUS, true);
-  assert.deepEqual(await site.request((client) => client.finishUpgrade()), moved);
+  assert.deepEqual(await site.requestWithRetries((client) => client.finishUpgrade()), moved);
   n3.crash();
-  const again = await site.request((client) => client.finishUpgrade());
+  const again = await site.requestWithRetries((client) => client.finishUpgrade());
   assert.deepEqual(again, { previousFormat: NEWEST, format: NEWEST });
 });
 
@@ -116,7 +122,7 @@ test("while a format upgrade is deferred, a request that needs the new format fa
   const { site } = await heldCluster(t);
   for (let from = 0; from <= 20_000; from += 125) {
     const success = Array.from({ length: 125 }, (_, at) => op.put(`many/${from + at}`, ""));
-    await site.request((client) => client.txn({ success }));
+    await site.requestWithRetries((client) => client.txn({ success }));
   }
   const success = [op.deleteRange({ prefix: "many/" })];
   assert.match(
@@ -130,9 +136,9 @@ test("while a format upgrade is deferred, a request that needs the new format fa
   );
   const later = new Date(2 ** 42);
   assert.match(await refusalOf(site, (client) => client.revisionAt(later)), /finish the upgrade/u);
-  await site.request((client) => client.finishUpgrade());
-  await site.request((client) => client.txn({ success }));
-  const isTimed = await site.request(async (client) => {
+  await site.requestWithRetries((client) => client.finishUpgrade());
+  await site.requestWithRetries((client) => client.txn({ success }));
+  const isTimed = await site.requestWithRetries(async (client) => {
     const found: boolean[] = [];
     for await (const { time } of client.history("many/0")) found.push(time !== null);
     return found;
@@ -167,7 +173,7 @@ test("a data format upgrade can be retried if the leader crashes before replicat
     [leader, ...others].map((host) => [host.status()?.format, host.status()?.isUpgradeHeld]),
     [NEWEST, PREVIOUS, PREVIOUS].map((format) => [format, true]),
   );
-  await site.request((client) => client.finishUpgrade());
+  await site.requestWithRetries((client) => client.finishUpgrade());
   await untilAll(site, NEWEST, false);
   await site.checkAcknowledgedWrites();
 });
@@ -185,7 +191,7 @@ test("a deferred format upgrade stays deferred after the cluster recovers from q
     hello: clientHello("operator", "operator"),
   };
   const target = { ...caller, endpoints: [n3.address], timeoutMs: 6000 };
-  await site.request(async () => {
+  await site.requestWithRetries(async () => {
     const { plan } = await planRecovery(target);
     return applyRecovery({ ...target, planId: plan.id, lost: plan.lost, wallMs: () => 2e12 });
   });

@@ -150,7 +150,7 @@ test("quorate init: fails if an interrupted init reserved one of the nodes for a
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n3]);
   n3.crash();
-  await site.request((client) => client.put("a", "1"));
+  await site.requestWithRetries((client) => client.put("a", "1"));
   run.process.kill();
   wipe(n1, n2);
   n3.start();

@@ -23,7 +23,7 @@ async function killWhenAdmitted(site: SimSite, host: SimNode): Promise<void> {
 }
 
 function hostOfLeader(site: SimSite): SimNode {
-  const host = site.hosts.find((one) => idOf(one) === site.leader()?.nodeId);
+  const host = site.hosts.find((one) => idOf(one) === site.leaderStatus()?.nodeId);
   assert.ok(host !== undefined);
   return host;
 }
@@ -152,7 +152,7 @@ test("joining: a removed member cannot rejoin with its old data, but joins as a 
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   n4.start();
   await site.untilVoters();
-  await site.request((client) => client.changeMembers({ kind: "remove", id: idOf(n4) }));
+  await site.requestWithRetries((client) => client.changeMembers({ kind: "remove", id: idOf(n4) }));
   await site.untilVoters([n1, n2, n3]);
   n4.crash();
   n4.start();
@@ -166,7 +166,7 @@ test("joining: a node that replaces a learner stays a learner", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   const change = { kind: "add", id: "n4", address: n4.address, asLearner: true } as const;
-  await site.request((client) => client.changeMembers(change));
+  await site.requestWithRetries((client) => client.changeMembers(change));
   for (let round = 0; round < 2; round++) {
     wipe(n4);
     await site.until("it has replaced the learner", () => memberIds(site)[3] === idOf(n4));
@@ -217,7 +217,7 @@ for (const side of ["leader", "joiner"] as const) {
     const [, withId = "", address = ""] =
       /quorate member replace n3 (\S+) (\S+)$/u.exec(text) ?? [];
     assert.equal(address, n3.address, text);
-    await site.request((client) =>
+    await site.requestWithRetries((client) =>
       client.changeMembers({ kind: "replace", id: "n3", withId, address }),
     );
     await site.untilVoters();
@@ -232,7 +232,7 @@ test("joining: a node gets a new id if it crashed while joining and was then rem
   await site.until("n4 is added", () => site.committedMembers()?.length === 4);
   site.onConfigurationAppended = () => undefined;
   const id = `n4.${n4.volume.record?.suffix}`;
-  await site.request((client) => client.changeMembers({ kind: "remove", id }));
+  await site.requestWithRetries((client) => client.changeMembers({ kind: "remove", id }));
   n4.start();
   await site.untilVoters();
   assert.notEqual(n4.volume.member?.id, id);

@@ -34,7 +34,9 @@ async function untilNeedsOperator(site: SimSite, host: SimNode): Promise<string>
 }
 
 function provisionalIds(site: SimSite): string[] {
-  return site.leader()?.members.flatMap(({ id, provisional }) => (provisional ? id : [])) ?? [];
+  return (
+    site.leaderStatus()?.members.flatMap(({ id, provisional }) => (provisional ? id : [])) ?? []
+  );
 }
 
 /** Restarts every node, after enough writes for a snapshot to hold the configuration. */
@@ -99,7 +101,7 @@ for (const way of ["promote", "force"] as const) {
       await site.untilVoters();
     }
     const remove = (id: string, force = false): Promise<string> =>
-      site.request((client) =>
+      site.requestWithRetries((client) =>
         client.changeMembers({ kind: "remove", id }, { force }).then(
           () => "removed",
           (error: RequestError) => {
@@ -111,7 +113,7 @@ for (const way of ["promote", "force"] as const) {
     assert.match(await remove("n3"), /provisional voters \(n4.*quorate member promote n4\./u);
     const [id = ""] = provisionalIds(site);
     if (way === "promote") {
-      await site.request((client) => client.changeMembers({ kind: "promote", id }));
+      await site.requestWithRetries((client) => client.changeMembers({ kind: "promote", id }));
     }
     assert.equal(await remove("n3", way === "force"), "removed");
   });
@@ -125,12 +127,12 @@ test("an operator can approve the replacement of a wiped member", async (t) => {
   wipe(n2);
   const [, withId = "", address = ""] =
     /quorate member replace n2 (\S+) (\S+)$/u.exec(await untilNeedsOperator(site, n2)) ?? [];
-  await site.request((client) =>
+  await site.requestWithRetries((client) =>
     client.changeMembers({ kind: "replace", id: "n2", withId, address }),
   );
   await site.untilVoters();
   assert.deepEqual(provisionalIds(site), [id]);
-  await site.request((client) => client.changeMembers({ kind: "promote", id }));
+  await site.requestWithRetries((client) => client.changeMembers({ kind: "promote", id }));
   await restartFromSnapshots(site);
   wipe(n1);
   await site.untilVoters();
@@ -155,7 +157,7 @@ test("a removed node needs approval to rejoin once the cluster has used up its a
   await site.untilVoters();
   assert.deepEqual(provisionalIds(site), []);
   const id = n4.volume.member?.id ?? "";
-  await site.request((client) => client.changeMembers({ kind: "remove", id }));
+  await site.requestWithRetries((client) => client.changeMembers({ kind: "remove", id }));
   wipe(n3);
   await site.untilVoters([n1, n2, n3]);
   wipe(n4);
@@ -168,11 +170,11 @@ test("a node that boots before its data volume is mounted rejoins without a memb
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.testbed.runFor(SIM_AUTO_REPLACE_MS / 2);
-  const before = site.leader()?.configurationIndex;
+  const before = site.leaderStatus()?.configurationIndex;
   mount();
   await site.testbed.runFor(LONG_MS);
   assert.equal(n3.status()?.nodeId, "n3");
-  assert.equal(site.leader()?.configurationIndex, before);
+  assert.equal(site.leaderStatus()?.configurationIndex, before);
 });
 
 for (const isConfirmed of [false, true]) {

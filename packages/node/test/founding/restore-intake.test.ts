@@ -24,7 +24,7 @@ function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
   });
   const { id: backupId, sizeBytes, bytes } = simBackup({ a: "1" }, { keys });
   const plan = { backupId, sizeBytes, revision, replaces: [], addresses: [] };
-  const reply = intake.accept("new", plan, {
+  const reply = intake.acceptChunk("new", plan, {
     type: "Upload",
     requestId: 1,
     ballot: 1,

@@ -33,7 +33,7 @@ function blankHosts(t: TestContext, backup: UploadSource | null, seed = 1): Thre
 }
 
 async function dayOf(site: SimSite): Promise<string> {
-  const { found } = await site.request((client) => client.get("day"));
+  const { found } = await site.requestWithRetries((client) => client.get("day"));
   return Buffer.from(found?.value ?? []).toString();
 }
 
@@ -70,10 +70,10 @@ test("restore: the restored cluster has the backup's keys, and continues at a hi
   assert.deepEqual(originOf(n1)?.replaces, ["saved", "older"]);
   assert.equal(originOf(n1)?.id, origin);
   assert.equal(await dayOf(site), "monday");
-  const { revision } = await site.request((client) => client.put("new", "1"));
+  const { revision } = await site.requestWithRetries((client) => client.put("new", "1"));
   assert.equal(revision, first.revision + 1);
   assert.equal(succeeded(await site.initAndWait()).isNew, false);
-  assert.equal(site.leader()?.revision, revision);
+  assert.equal(site.leaderStatus()?.revision, revision);
 });
 
 test("restore: restoring under a different cluster id does not mark the original cluster as replaced", async (t) => {
@@ -247,7 +247,7 @@ test("restore: a node that is being restored does not join the old cluster when 
     host.start();
   }
   await site.testbed.runFor(4 * SIM_AUTO_REPLACE_MS);
-  assert.notEqual(site.leader(), null);
+  assert.notEqual(site.leaderStatus(), null);
   assert.equal(n3.volume.member, null);
   assert.match(n3.waitingStatus()?.text ?? "", /is being restored/u);
 });

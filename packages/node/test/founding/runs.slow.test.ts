@@ -16,7 +16,7 @@ test("bootstrap simulation: when disks are wiped, the nodes still end up as one 
     });
     reports.push(report);
   }
-  for (const what of ["earlyWipes", "lateWipes", "replacements", "writes"] as const) {
+  for (const what of ["earlyWipes", "lateWipes", "replacementMemberCount", "writes"] as const) {
     assert.ok(
       reports.some((report) => report[what] > 0),
       `no run has ${what}`,
@@ -56,7 +56,7 @@ test("bootstrap simulation: the cluster keeps its quorum when data volumes are m
 
 test("bootstrap simulation: the checker detects a lost acknowledged write", async (t) => {
   const { site } = await founded(t);
-  await site.request((client) => client.delete("key/0"));
+  await site.requestWithRetries((client) => client.delete("key/0"));
   await assert.rejects(site.checkAcknowledgedWrites(), {
     invariant: "Acknowledged Writes Survive",
   });

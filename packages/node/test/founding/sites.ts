@@ -54,5 +54,5 @@ export function wipe(...hosts: readonly SimNode[]): void {
 }
 
 export function memberIds(site: SimSite): string[] {
-  return site.leader()?.members.map(({ id }) => id) ?? [];
+  return site.leaderStatus()?.members.map(({ id }) => id) ?? [];
 }

@@ -17,7 +17,7 @@ test("simulation: when a new cluster replaces an old one, every old member stops
   for (const what of [
     "splitBrainWrites",
     "recoveries",
-    "rollbacks",
+    "diskRollbacks",
     "oldMembersStopped",
     "clientSwitches",
   ] as const) {

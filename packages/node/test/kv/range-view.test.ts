@@ -76,7 +76,7 @@ class Store {
     const revision = selection.revision === 0 ? this.revision : selection.revision;
     const [pace, moment] = [new Pacer(versions), { revision, sub: Infinity }];
     const {
-      versions: found,
+      versionIds: found,
       more,
       count,
     } = finish(
@@ -352,7 +352,7 @@ test("compaction during a Range or HashKV request causes at worst an Unavailable
     new RangeView(store.versions, store.revision, listener);
   const parts = { store: { openView }, storeMaxBytes: 1024 * MIB };
   const backend = { parts, header: (revision: number) => ({ revision }) } as unknown as Backend;
-  const connection = { whenWritable: (build: () => void) => build(), noteRead() {} };
+  const connection = { whenWritable: (build: () => void) => build(), noteStoreBytesRead() {} };
   const call = { connection, account: { noteProgress() {} } } as unknown as Call;
   let writes = 0;
   const turn = (): void => {

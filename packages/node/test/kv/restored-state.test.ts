@@ -52,11 +52,11 @@ test("after a restore from a backup, a lease that was about to expire has its fu
 });
 
 test("after a restore from a backup, a key's history still shows when and by whom the key was last changed", () => {
-  const firstTimed = { revision: 0, timeMs: 1000 };
+  const firstTimedRevision = { revision: 0, timeMs: 1000 };
   const state = Object.assign(new KvState(), {
     level: NEWEST_LEVEL,
     revision: 1,
-    firstTimed,
+    firstTimedRevision,
   });
   state.setWriteTime(2000);
   state.setWriteAuthor(new Rights(2, "ann", [], keyRightsOf([], [])));

@@ -41,8 +41,8 @@ class SlabsUnderTest {
   check(): void {
     for (const [slot, location] of this.locations) {
       assert.equal(Buffer.compare(this.slabs.valueViewAt(location), this.valueOf(slot)), 0);
-      assert.ok(this.slabs.hasKey(location, bytes(`key ${slot}`)));
-      assert.ok(!this.slabs.hasKey(location, bytes(`kex ${slot}`)));
+      assert.ok(this.slabs.keyEquals(location, bytes(`key ${slot}`)));
+      assert.ok(!this.slabs.keyEquals(location, bytes(`kex ${slot}`)));
     }
     for (const { value, expected } of this.#held) assert.equal(Buffer.compare(value, expected), 0);
   }

@@ -27,7 +27,7 @@ async function withReleasedClient(
     t.diagnostic(released);
     return;
   }
-  const { QuorateClient } = (await import(released.client)) as typeof Library;
+  const { QuorateClient } = (await import(released.clientModule)) as typeof Library;
   await using client = new QuorateClient({ endpoints: [node.address], timeoutMs: TIMEOUT_MS });
   await check(client);
 }

@@ -64,7 +64,7 @@ function planOf(
     raft: { ...RAFT_DEFAULTS, trailingEntries: 5 },
     network: HEALTHY_NETWORK,
     // As in the course each message is lost or late by itself.
-    streams: null,
+    streamFaults: null,
     disk: { ...calm.disk, syncMeanUs: 300 },
     snapshots: {
       ...calm.snapshots,

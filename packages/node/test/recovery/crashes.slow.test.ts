@@ -68,7 +68,7 @@ async function loseHalf(t: TestContext, size: number) {
   await Promise.all(nodes.map((node) => node.terminate()));
   await appendPut(survivors.at(-1)?.dataDirectory ?? "", "tail");
   for (const node of survivors) node.launch();
-  await Promise.all(survivors.map((node) => node.ready()));
+  await Promise.all(survivors.map((node) => node.waitUntilReady()));
   const hello = clientHello("test", "test");
   const target = { dialer: new Dialer(), stack: systemStack, hello, endpoints };
   const { plan, source } = await planRecovery({ ...target, timeoutMs: GENEROUS_MS });

@@ -15,9 +15,14 @@ test("quorum recovery simulation: the surviving nodes keep their data, and each 
     reports.push(report);
   }
   const rare = IS_LONG
-    ? (["unequalLogs", "killedCommands", "cancelled", "isOldLineage"] as const)
+    ? ([
+        "unequalLogs",
+        "killedCommands",
+        "nodesReturnedByCancel",
+        "hasOriginalClusterSurvived",
+      ] as const)
     : [];
-  for (const what of ["keys", "keptTails", "aimedCrashes", ...rare] as const) {
+  for (const what of ["checkedKeyCount", "keptTails", "crashesAfterWrite", ...rare] as const) {
     assert.ok(
       reports.some((report) => Number(report[what]) > 0),
       `no run has ${what}`,

@@ -34,7 +34,7 @@ class DecisionFixture {
       clock: this.clock,
       view: () => core.view(),
       emit: (draft) => this.#emitted.push(draft),
-      persistSlowMs: 100,
+      slowPersistThresholdMs: 100,
     });
     core.observe(this.source.decisions);
   }

@@ -28,7 +28,7 @@ class EventFixture {
     clock: this.clock,
     view: () => this.view,
     emit: (draft) => this.told.push(draft),
-    persistSlowMs: 100,
+    slowPersistThresholdMs: 100,
   });
 
   step(changes: Partial<RaftView>): void {

@@ -62,8 +62,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
       const [from = "", to = ""] = word.split(/<?->/u);
       for (const a of from.split(",")) {
         for (const b of to.split(",")) {
-          cluster.block(cluster.server(a).id, cluster.server(b).id);
-          if (word.includes("<->")) cluster.block(b, a);
+          cluster.blockLink(cluster.server(a).id, cluster.server(b).id);
+          if (word.includes("<->")) cluster.blockLink(b, a);
         }
       }
     }
@@ -238,7 +238,7 @@ function parseClusterStart(line: CommandLine): SteppedClusterSetup {
     voters: idsOf((one) => !one.has("learner") && !one.has("outsider")),
     learners: idsOf((one) => one.has("learner")),
     config: configOf(line),
-    diskPace: "atOnce",
+    diskWriteTiming: "atOnce",
   };
 }
 

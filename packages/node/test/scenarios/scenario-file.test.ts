@@ -57,7 +57,7 @@ test("scenario commands: a misspelled command or a missing argument throws an er
 });
 
 test("scenario cluster: an invariant violation throws, even in a step that prints nothing", () => {
-  const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] }, diskPace: "atOnce" });
+  const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] }, diskWriteTiming: "atOnce" });
   cluster.elect("n1");
   cluster.isolate("n1");
   cluster.server("n1").step((core) => core.propose(new Uint8Array(1)));

@@ -15,7 +15,7 @@ async function budgetOf(
   cluster: UsersCluster,
   server: QuorateServer,
 ): Promise<MemoryBudget> {
-  const { mock } = t.mock.method(MemoryBudget.prototype, "open");
+  const { mock } = t.mock.method(MemoryBudget.prototype, "openAccount");
   await finalReplyCode(await cluster.connect(ADMIN, server), { type: "Status" });
   const budget = mock.calls.at(-1)?.this;
   mock.restore();
@@ -25,7 +25,7 @@ async function budgetOf(
 
 /** Gives ann her whole share of connections, until the returned function is called. */
 function fillShare(budget: MemoryBudget, share = 5 / 8): () => void {
-  const account = budget.open({ kind: "user", name: "user ann" }, assert.fail);
+  const account = budget.openAccount({ kind: "user", name: "user ann" }, assert.fail);
   account.charge("connections", budget.authenticatedPool.capacityBytes * share);
   return () => account.close();
 }

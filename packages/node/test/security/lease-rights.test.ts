@@ -122,9 +122,9 @@ test("leases: once a key attached to a lease passes a permission check, that key
   for (let slot = 0; slot <= 1000; slot++) {
     keys.add(slot);
     checks.onKeyAttached(slot);
-    assert.equal(checks.every(passes, passes), slot < 1000);
+    assert.equal(checks.everyKey(passes, passes), slot < 1000);
   }
-  assert.equal(checks.every(passes, passes), false);
+  assert.equal(checks.everyKey(passes, passes), false);
   assert.equal(count, 1002);
 });
 

@@ -20,7 +20,7 @@ function guarded(entries: readonly LogEntry[] = []) {
   });
   const { upgradeGuard } = node;
   node.store.apply({ ...UPGRADE, index: 1, data: encodeCommand({ kind: "upgrade", level: 6 }) });
-  node.transport.recheck = () => void calls.push(`peers need ${upgradeGuard.level}`);
+  node.transport.recheck = () => void calls.push(`peers need ${upgradeGuard.requiredPeerLevel}`);
   const storage = upgradeGuard.wrapStorage(node.directory);
   const append = (entry: LogEntry): void =>
     storage.persist({ sequence: 1, hardState: null, entries: [entry] }, () => undefined);
@@ -44,7 +44,7 @@ test("format upgrade: a node stops requiring its peers to support the new format
   const earlier = [1, 2, 3, 4].map((index) => ({ ...OTHER, index }));
   const { guard, append } = guarded([...earlier, UPGRADE]);
   append({ ...OTHER, index: 6 });
-  assert.equal(guard.level, 7);
+  assert.equal(guard.requiredPeerLevel, 7);
   append({ ...OTHER, term: 2 });
-  assert.equal(guard.level, 6);
+  assert.equal(guard.requiredPeerLevel, 6);
 });

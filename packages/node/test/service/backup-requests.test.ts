@@ -162,7 +162,7 @@ test("when a node reaches its memory limit, it aborts a running backup to free m
   const node = new Node();
   const handle = node.open();
   node.churn(300);
-  const other = node.budget.open({ kind: "user", name: "other" }, assert.fail);
+  const other = node.budget.openAccount({ kind: "user", name: "other" }, assert.fail);
   other.charge("pending", 12 * KIB * KIB);
   await new Promise<void>((resolve) => node.time.stack.soon(resolve));
   assert.throws(() => node.read(handle), { code: "overloaded", message: /no room for other/u });
@@ -213,7 +213,7 @@ test("a node updates its last-backup time only when a client has saved a complet
     // The client may take long to verify it.
     if (isRead) node.time.advance(100_000);
     node.close(handle, isSaved);
-    return node.backups.lastSavedAtMs;
+    return node.backups.lastSavedBackupTakenAtMs;
   };
   assert.equal(save(false, false, true), null);
   assert.equal(save(false, true, false), null);
@@ -237,6 +237,6 @@ test("a node aborts a backup stream when it detects that the backup could not be
   const handle = node.open();
   assert.throws(() => node.load(handle), { code: "conflict", message: /could not be restored/u });
   node.close(handle, true);
-  assert.equal(node.backups.lastSavedAtMs, null);
+  assert.equal(node.backups.lastSavedBackupTakenAtMs, null);
   assert.ok(node.frees());
 });

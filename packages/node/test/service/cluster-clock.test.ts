@@ -107,7 +107,7 @@ test("ClusterClock: after an outage, leases get a grace period of twice the outa
     member.step({ leaderId: null });
     member.time.pass(downMs);
     assert.equal(member.lead(), stampMs);
-    assert.equal(member.clock.estimate(), Math.max(50_000, stampMs));
+    assert.equal(member.clock.estimateTimeMs(), Math.max(50_000, stampMs));
   }
 });
 

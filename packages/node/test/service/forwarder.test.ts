@@ -132,7 +132,7 @@ test("forwarder: a lease keep-alive overtakes large writes that are queued for t
 
 test("forwarder: at the node's memory limit, a write is refused and no connection is closed to make room", async () => {
   const { network, budget, received, results, forward } = await setUp();
-  const account = budget.open({ kind: "user", name: "host 127.0.0.1" }, assert.fail);
+  const account = budget.openAccount({ kind: "user", name: "host 127.0.0.1" }, assert.fail);
   account.charge("connections", budget.authenticatedPool.capacityBytes - 1024);
   forward(put());
   await network.run(50);

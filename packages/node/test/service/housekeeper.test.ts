@@ -47,7 +47,7 @@ test("Housekeeper: each store format upgrade survives a reload from a snapshot",
 
 test("Housekeeper: the leader upgrades an empty store's format even while upgrades are paused", () => {
   const leader = new Leader();
-  leader.hold.heldLevel = leader.supportedLevel = 7;
+  leader.hold.blockedLevel = leader.supportedLevel = 7;
   leader.step("leader", 0, 2);
   assert.equal(leader.store.level, 2);
   leader.step("leader", 0, 1);
@@ -168,8 +168,8 @@ test("Housekeeper: history size and snapshot size stay bounded when snapshots ru
     stateMachine: store,
     clock,
     random: { below: () => 0 },
-    logBytes: 1000,
-    snapshotBytes: () => 0,
+    triggerLogBytes: 1000,
+    latestSnapshotBytes: () => 0,
     catchUpSnapshotBytes: () => null,
     onTaken: (_name, work) => sizes.push(work.bytes) > 0,
   });
@@ -182,7 +182,7 @@ test("Housekeeper: history size and snapshot size stay bounded when snapshots ru
     leader.overwrite(500);
     while (calls.length > 0) {
       calls.shift()?.();
-      if (taker.takingIndex === null) taker.startIfDue();
+      if (taker.inProgressIndex === null) taker.startIfDue();
       else clock.pass(0);
       if (sizes.length > round) break;
     }
@@ -281,7 +281,7 @@ test("StoreMonitor: a member whose state differs from the leader's reports the d
       member.do(command),
     );
   }
-  assert.equal(watch.differsFrom, "n1");
+  assert.equal(watch.hashMismatchLeaderId, "n1");
   assert.equal(told.length, 1);
   assert.match(told[0] ?? "", /has diverged from n1: their states differ at entry/u);
 });
@@ -298,7 +298,7 @@ test("StoreMonitor: a member raises an alarm when its state hash differs from th
     const check = own === null || changes === null ? null : { ...own, ...changes };
     const result = member.do({ kind: "maintain", compactRevision: 0, check });
     watch.onApplied({ index: 1, term: 1, kind: "command", data: bytes("") }, result);
-    return watch.differsFrom;
+    return watch.hashMismatchLeaderId;
   };
   const other = { stateHash: new KvStateMachine().stateHash() };
   assert.equal(alarmAfter(null), null);

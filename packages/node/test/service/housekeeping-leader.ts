@@ -29,7 +29,7 @@ export class Leader {
   hasRoom = true;
   supportedLevel: StoreLevel = 2;
   anyServesEtcd: boolean | null = false;
-  readonly hold = { heldLevel: 0, isHeld: false };
+  readonly hold = { blockedLevel: 0, isHeld: false };
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock: ClusterClock;
   readonly proposer: Proposer;
@@ -69,7 +69,7 @@ export class Leader {
       disk: { logState: () => (this.hasRoom ? "ok" : "full") },
       random: { below: () => 7 },
       roster: {
-        supportedLevel: () => this.supportedLevel,
+        commonSupportedLevel: () => this.supportedLevel,
         anyServesEtcd: () => this.anyServesEtcd,
       },
       upgradeHold: this.hold,

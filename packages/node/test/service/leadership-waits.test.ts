@@ -15,10 +15,10 @@ function waiting() {
 test("LeadershipWaits: a wait ends when the node becomes leader, or immediately if it already is", () => {
   const { clock, waits, told, add } = waiting();
   add("before", 50);
-  waits.observe(false);
+  waits.onStep(false);
   clock.pass(20);
-  waits.observe(true);
-  waits.observe(true);
+  waits.onStep(true);
+  waits.onStep(true);
   add("after", 50);
   clock.pass(100);
   assert.deepEqual(told, [
@@ -29,12 +29,12 @@ test("LeadershipWaits: a wait ends when the node becomes leader, or immediately 
 
 test("LeadershipWaits: a request waits for the node to become leader until its timeout, which is capped at a fixed maximum", () => {
   const { clock, waits, told, add } = waiting();
-  waits.observe(true);
-  waits.observe(false);
+  waits.onStep(true);
+  waits.onStep(false);
   add("short", 50);
   add("endless", 1e15);
   clock.pass(2 * LEADERSHIP_WAIT_MAX_MS);
-  waits.observe(true);
+  waits.onStep(true);
   assert.deepEqual(told, [
     ["short", 50],
     ["endless", LEADERSHIP_WAIT_MAX_MS],

@@ -79,7 +79,7 @@ function setUp() {
   };
   const see = (view: RaftView): void => {
     state.view = view;
-    membership.observe(view);
+    membership.continueReplacement(view);
   };
   return { state, lagging, membership, turns, asked, outcomes, replaced, ask, see };
 }

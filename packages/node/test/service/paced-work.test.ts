@@ -59,7 +59,7 @@ test("ReadPacer: concurrent scans are spread over event loop iterations, round-r
   const send = (name: string, request: RangeRequest, count: number): void => {
     const connection = { whenWritable: (_request: unknown, build: () => void) => build() };
     for (let at = 0; at < count; at++) {
-      pacer.whenReadable(request, connection, () => {
+      pacer.scheduleRead(request, connection, () => {
         machine.readRange(request);
         served.push(name);
       });
@@ -91,7 +91,7 @@ test("ReadPacer: a deferred scan does not run until its connection is writable",
       isWritable ? build() : void blocked.push(build),
   };
   for (let at = 0; at < 200; at++) {
-    pacer.whenReadable(SCAN, connection, () => {
+    pacer.scheduleRead(SCAN, connection, () => {
       machine.readRange(SCAN);
       served += 1;
     });
@@ -121,7 +121,7 @@ class Watches {
 
   open(more: Pick<WatchRequest, "key" | "rangeEnd" | "startRevision">): Watcher {
     const filters = { minRevision: 0, prevKv: false, noPut: false, noDelete: false };
-    const sink = { ready: (watcher: Watcher) => void this.#ready.add(watcher) };
+    const sink = { onWatcherReady: (watcher: Watcher) => void this.#ready.add(watcher) };
     return (
       this.hub.open({ type: "Watch", requestId: 1, ...filters, ...more }, sink) ?? assert.fail()
     );

@@ -326,11 +326,16 @@ test("describeQuorum: counts the responsive voters before and after a membership
     role: "leader",
     peers: [peerOf({ id: "n2" }), peerOf({ id: "n3", recentlyActive: false })],
   });
-  const { lines, toleranceAfter } = describeQuorum(view, "n1", ["n1", "n2"], testNode().lag);
-  assert.equal(toleranceAfter, 0);
+  const { summaryLines, faultToleranceAfter } = describeQuorum(
+    view,
+    "n1",
+    ["n1", "n2"],
+    testNode().lag,
+  );
+  assert.equal(faultToleranceAfter, 0);
   assert.match(
-    lines[0] ?? "",
+    summaryLines[0] ?? "",
     /2 of 3 voters respond \(not n3\), the quorum is 2; no further failure/u,
   );
-  assert.equal(describeQuorum(view, "n1", ["n1", "n3"], testNode().lag).toleranceAfter, -1);
+  assert.equal(describeQuorum(view, "n1", ["n1", "n3"], testNode().lag).faultToleranceAfter, -1);
 });

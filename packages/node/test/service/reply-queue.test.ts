@@ -66,7 +66,7 @@ class Client {
         { budget: node.budget, clock: node.clock, connection },
         { kind: "user", name },
       ),
-      estimate: () => VALUE_BYTES,
+      estimateReplyBytes: () => VALUE_BYTES,
       drop: ({ requestId }, refusal) =>
         this.dropped.push(`${requestId} ${refusal?.code ?? "cancelled"}`),
     });

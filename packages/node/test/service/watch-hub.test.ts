@@ -32,7 +32,7 @@ class WatchUnderTest {
   watch(options: Partial<WatchRequest> = {}): Watcher | null {
     const defaults = { startRevision: 0, minRevision: 0, prevKv: false, noPut: false };
     const request = { requestId: 1, ...EVERYTHING, ...defaults, noDelete: false, ...options };
-    const line = { ready: (watcher: Watcher) => void this.#ready.add(watcher) };
+    const line = { onWatcherReady: (watcher: Watcher) => void this.#ready.add(watcher) };
     return this.hub.open({ type: "Watch", ...request }, line);
   }
 
@@ -356,7 +356,7 @@ test("WatchHub: a large revision is dispatched over several event loop iteration
   const watch = (range: KeyRange, startRevision = 0): Watcher => {
     const flags = { startRevision, minRevision: 0, prevKv: false, noPut: false, noDelete: false };
     const request = { type: "Watch", requestId: 1, ...range, ...flags } as const;
-    const watcher = hub.open(request, { ready: (one) => void ready.add(one) });
+    const watcher = hub.open(request, { onWatcherReady: (one) => void ready.add(one) });
     assert.ok(watcher !== null);
     received.set(watcher, { events: 0, isPart: false });
     return watcher;

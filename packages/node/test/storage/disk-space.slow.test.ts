@@ -17,7 +17,7 @@ async function write({ client }: DaemonCluster, mib: number, keys = Infinity): P
 /** Writes until puts are refused, and returns the revision that the error advises to compact, or 0. */
 async function fill(cluster: DaemonCluster, keys = Infinity): Promise<number> {
   await assert.rejects(write(cluster, 64, keys));
-  const leader = await cluster.leaderNow();
+  const leader = await cluster.currentLeaderStatus();
   assert.equal(leader?.commitIndex, leader?.lastLogIndex, "no write is left hanging");
   // The client retries a refusal, and reports a timeout if its deadline falls within an attempt.
   return eventually("a refusal", async () => {
@@ -39,7 +39,7 @@ async function deleteAndRecover(cluster: DaemonCluster): Promise<void> {
   await cluster.client.compact(revision);
   await reaches(cluster, ...cluster.nodes.map(() => "ok"));
   await write(cluster, 2);
-  await cluster.converged();
+  await cluster.waitForConvergence();
 }
 
 test("full disk: when old revisions fill the disk, the error suggests a compaction, and that compaction frees space", async (t) => {
@@ -60,7 +60,7 @@ for (const sizes of [
     await fill(cluster);
     for (const node of cluster.nodes) await node.terminate();
     for (const node of cluster.nodes) node.launch();
-    await cluster.leader();
+    await cluster.waitForLeader();
     await deleteAndRecover(cluster);
   });
 }
@@ -88,7 +88,7 @@ test("full disk: a node restarts and can free space although an unrelated file h
   const { bavail, bsize } = fs.statfsSync(dirname(ballast));
   fs.writeFileSync(ballast, new Uint8Array(bavail * bsize));
   n1.launch();
-  await cluster.leader();
+  await cluster.waitForLeader();
   await reaches(cluster, "full");
   await deleteAndRecover(cluster);
 });

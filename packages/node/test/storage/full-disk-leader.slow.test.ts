@@ -20,12 +20,12 @@ test("quorated: a leader transfers leadership if its disk has space for log entr
   await eventually("n1 to follow", async () =>
     (await cluster.status(n1)).role === "follower" ? true : null,
   );
-  assert.notEqual((await cluster.leader()).id, "n1");
+  assert.notEqual((await cluster.waitForLeader()).id, "n1");
   await cluster.client.put("later", "written");
 
   rmSync(disk.ballast, { recursive: true });
   await eventually("n1 to resume", async () =>
     (await cluster.status(n1)).storageState === "ok" ? true : null,
   );
-  await cluster.converged();
+  await cluster.waitForConvergence();
 });

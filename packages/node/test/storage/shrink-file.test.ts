@@ -74,7 +74,7 @@ for (const isInterrupted of [false, true]) {
     disk.adopt(handle, 13 * MEBIBYTE);
     const truncate = t.mock.method(handle, "truncate");
     await disk.remove(path);
-    const released = disk.releaseRemoved(handle);
+    const released = disk.closeRemovedFile(handle);
     if (isInterrupted) await disk.create(disk.path("2-1.snap"));
     await released;
     assert.equal(truncate.mock.callCount(), isInterrupted ? 0 : steps.length);

@@ -79,11 +79,11 @@ export async function smallCluster(
       });
     }
   })();
-  end = () => cluster.end();
+  end = () => cluster.stopAll();
   await cluster.start();
   await eventually("n1 to lead", async () => {
     await cluster.client.moveLeader("n1").catch(() => null);
-    return (await cluster.leaderNow())?.nodeId === "n1" ? true : null;
+    return (await cluster.currentLeaderStatus())?.nodeId === "n1" ? true : null;
   });
   return { cluster, ballast: disks[0].ballast };
 }

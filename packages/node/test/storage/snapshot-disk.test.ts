@@ -14,7 +14,7 @@ test("snapshot disk: when a file is removed while a reader has it open, the read
   await disk.write(handle, content, 0);
   await using backup = await open(path);
   await disk.remove(path);
-  await disk.releaseRemoved(handle);
+  await disk.closeRemovedFile(handle);
   assert.equal(handle.fd, -1);
   assert.ok(content.equals(await backup.readFile()));
 });
@@ -25,7 +25,7 @@ test("snapshot disk: a removed file is closed when the storage stops", async (t)
   const handle = await disk.create(path);
   await handle.truncate(9 * MEBIBYTE);
   await disk.remove(path);
-  const released = disk.releaseRemoved(handle);
+  const released = disk.closeRemovedFile(handle);
   disk.stop();
   await released;
   assert.equal(handle.fd, -1);

@@ -108,8 +108,8 @@ test("snapshot files: ENOSPC in an abandoned snapshot does not abort the next sn
     clock,
     stateMachine: new StoreUnderTest().machine,
     random: { below: () => 0 },
-    logBytes: 1,
-    snapshotBytes: () => 0,
+    triggerLogBytes: 1,
+    latestSnapshotBytes: () => 0,
     catchUpSnapshotBytes: () => null,
     onTaken: () => true,
   });
@@ -124,7 +124,7 @@ test("snapshot files: ENOSPC in an abandoned snapshot does not abort the next sn
   startAt(8);
   full.reject(systemError("ENOSPC"));
   await writeSnapshot(store, 1, 1, []);
-  assert.equal(taker.takingIndex, 8);
+  assert.equal(taker.inProgressIndex, 8);
   await store.close();
 });
 

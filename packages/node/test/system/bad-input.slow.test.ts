@@ -18,7 +18,7 @@ const MEBIBYTE = 1024 * 1024;
 const GROWTH_MAX_BYTES = 192 * MEBIBYTE;
 
 async function startTarget(t: TestContext): Promise<Daemon> {
-  return (await Daemons.start(t)).leader();
+  return (await Daemons.start(t)).waitForLeader();
 }
 
 /** `VmHWM` (the most ever) or `VmRSS` (now), where the system tells; null elsewhere. */

@@ -37,7 +37,7 @@ test(`big store: with ${KEYS} keys of 256 bytes, a new member joins from a snaps
   await load.done();
   assert.equal(load.failed, 0);
   const fillMs = realTimeMs() - filling;
-  const leader = await cluster.leader();
+  const leader = await cluster.waitForLeader();
   const full = await eventually("a snapshot", async () => {
     const status = await cluster.status(leader);
     return status.snapshotIndex > 0 ? status : null;

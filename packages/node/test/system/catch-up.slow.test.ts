@@ -23,7 +23,7 @@ for (const way of ["log", "snapshot"] as const) {
     const cluster = await Daemons.start(t, { size: 3, flags: [...flags, ...window] });
     const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "load" });
     t.after(() => client.close());
-    const stopped = cluster.otherThan(await cluster.leader());
+    const stopped = cluster.otherThan(await cluster.waitForLeader());
     await stopped.terminate("SIGTERM");
 
     const keyOf = (number: number): string => `key-${number % 5000}`;
@@ -32,7 +32,7 @@ for (const way of ["log", "snapshot"] as const) {
     const calm = new Load(client, { ...light, count: scaled(300, 1500) });
     await calm.done();
     // On a busy machine the heavy load may have caused an election.
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     const target = (await cluster.status(leader)).lastLogIndex;
     const memoryBefore = (await cluster.status(leader)).residentBytes;
     const during = new Load(client, { ...light, count: Infinity });
@@ -42,7 +42,9 @@ for (const way of ["log", "snapshot"] as const) {
     await eventually(
       `${stopped.id} to catch up`,
       async () => {
-        const peer = (await cluster.leaderNow())?.peers.find(({ id }) => id === stopped.id);
+        const peer = (await cluster.currentLeaderStatus())?.peers.find(
+          ({ id }) => id === stopped.id,
+        );
         if (peer?.replication !== undefined && peer.replication !== null) {
           ways.add(peer.replication);
         }
@@ -52,11 +54,11 @@ for (const way of ["log", "snapshot"] as const) {
     );
     const tookMs = realTimeMs() - beganMs;
     await during.stop();
-    await cluster.converged();
+    await cluster.waitForConvergence();
     const own = await cluster.status(stopped);
     assert.equal(own.snapshotIndex > 0, way === "snapshot", `snapshot at ${own.snapshotIndex}`);
     assert.equal(during.failed, 0, "writes failed while a follower caught up");
-    assert.equal(await cluster.leader(), leader, "the leader was deposed");
+    assert.equal(await cluster.waitForLeader(), leader, "the leader was deposed");
     const grown = (await cluster.status(leader)).residentBytes - memoryBefore;
     t.diagnostic(
       `${MISSED} writes in ${(tookMs / 1000).toFixed(1)} s ` +

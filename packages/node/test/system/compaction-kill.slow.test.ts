@@ -92,7 +92,7 @@ test(`no write is lost or duplicated by ${KILLS} SIGKILLs during compactions and
   const crash = async (): Promise<void> => {
     await node.terminate("SIGKILL");
     node.launch();
-    await node.ready();
+    await node.waitUntilReady();
   };
   for (let kill = 0; kill < KILLS; kill += 1) {
     if (kill % 3 === 0) {

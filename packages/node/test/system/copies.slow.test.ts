@@ -33,12 +33,12 @@ function clientOf(t: TestContext, ...nodes: readonly Daemon[]): QuorateClient {
 // Rules: 36
 test("disk rollback: a node whose disk was reverted remembers across a restart that its peers refused it", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
-  const victim = cluster.otherThan(await cluster.leader());
+  const victim = cluster.otherThan(await cluster.waitForLeader());
   const client = clientOf(t, ...cluster.ids.map((id) => cluster.node(id)));
   const putOnAll = async (key: string): Promise<void> => {
     await client.put(key, "1");
     await eventually("the victim to acknowledge the write", async () => {
-      const { peers, lastLogIndex } = await cluster.status(await cluster.leader());
+      const { peers, lastLogIndex } = await cluster.status(await cluster.waitForLeader());
       return peers.every(({ matchIndex }) => matchIndex === lastLogIndex) ? true : null;
     });
   };
@@ -64,10 +64,10 @@ test("disk rollback: a node whose disk was reverted remembers across a restart t
 // Rules: 17
 test("disk rollback: if the cluster has lost committed entries, a member that still has them exits with an error and keeps its data", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
-  await cluster.converged();
+  await cluster.waitForConvergence();
   const [keeper, victim, absent] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
   await clientOf(t, keeper, victim, absent).put("before", "1");
-  await cluster.converged();
+  await cluster.waitForConvergence();
   await absent.terminate();
   const revert = snapshotOf(victim);
   const client = clientOf(t, keeper, victim);
@@ -88,7 +88,7 @@ test("disk rollback: if the cluster has lost committed entries, a member that st
 
   for (const node of [victim, absent]) await node.terminate();
   keeper.launch();
-  await keeper.ready();
+  await keeper.waitUntilReady();
   const { found } = await clientOf(t, keeper).get("lost", { consistency: "stale" });
   assert.notEqual(found, null);
 });

@@ -102,7 +102,7 @@ test(
     await Promise.all(writes.slice(0, WRITES / 2));
     for (const write of writes.slice(WRITES / 2)) await write;
     for (let number = 0; number < 20; number += 1) await client.put(`alone${number}`, "v");
-    await cluster.converged();
+    await cluster.waitForConvergence();
 
     const total: Promises = { appends: 0, votes: 0, broken: [] };
     for (const node of cluster.nodes) {

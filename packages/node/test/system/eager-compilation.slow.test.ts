@@ -36,7 +36,7 @@ test("the daemon compiles its code eagerly and keeps the bytecode, so an electio
       program: fileURLToPath(new URL(`../../../../${path}`, import.meta.url)),
       environment: () => ({ ...cache, NODE_OPTIONS: `--import ${hook}` }),
     });
-    const daemon = await cluster.leader();
+    const daemon = await cluster.waitForLeader();
     await daemon.waitForLog(({ msg }) => msg === "ready");
     daemon.signal("SIGWINCH");
     const { before, after } = await daemon.waitForLog(({ msg }) => msg === "code");

@@ -40,7 +40,7 @@ async function put(
 
 async function openSession(sender: DirectSender, cluster: Daemons): Promise<number> {
   return eventually("a session", async () => {
-    const { address } = await cluster.leader();
+    const { address } = await cluster.waitForLeader();
     const reply = await sender.ask(address, { type: "OpenSession" });
     return reply?.type === "SessionReply" ? reply.sessionId : null;
   });
@@ -61,7 +61,7 @@ test(`exactly once: ${INCREMENTS} writes, each sent twice, are applied once desp
     for (; kills < KILLS; kills += 1) {
       const next = Math.floor(((kills + 1) * INCREMENTS) / (KILLS + 1));
       await eventually("more increments", () => (written >= next ? true : null), 120_000);
-      const leader = await cluster.leader();
+      const leader = await cluster.waitForLeader();
       await leader.terminate();
       leader.launch();
     }
@@ -83,7 +83,7 @@ test(`exactly once: ${INCREMENTS} writes, each sent twice, are applied once desp
   const { found } = await client.get(KEY);
   assert.equal(found?.version, INCREMENTS, "the key was not written exactly once a request");
   assert.equal(differing, 0, "a repeat was answered differently");
-  const snapshots = (await cluster.converged()).map(({ snapshotIndex }) => snapshotIndex);
+  const snapshots = (await cluster.waitForConvergence()).map(({ snapshotIndex }) => snapshotIndex);
   t.diagnostic(
     `version ${found.version} after ${2 * INCREMENTS} requests or more and ${kills} kills; ` +
       `snapshots at ${snapshots.join(", ")}`,
@@ -109,7 +109,7 @@ test("exactly once: writes by 600 concurrent callers of one client are applied o
     for (let kills = 0; kills < KILLS; kills += 1) {
       const next = written + 3000;
       await eventually("more writes", () => (written >= next ? true : null), 120_000);
-      const leader = await cluster.leader();
+      const leader = await cluster.waitForLeader();
       await leader.terminate();
       leader.launch();
     }
@@ -119,6 +119,6 @@ test("exactly once: writes by 600 concurrent callers of one client are applied o
   }
 
   assert.equal((await client.get(KEY)).found?.version, written);
-  const sessions = (await cluster.converged()).map((status) => status.sessions);
+  const sessions = (await cluster.waitForConvergence()).map((status) => status.sessions);
   assert.ok(Math.min(...sessions) >= 6, `${sessions.join(", ")} sessions`);
 });

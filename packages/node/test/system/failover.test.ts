@@ -43,7 +43,7 @@ test(`failover: no acknowledged write is lost when the leader is killed ${KILLS}
     await eventually("writes before the kill", () =>
       writer.acknowledged.length >= before + 50 ? true : null,
     );
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     const killedAtMs = realTimeMs();
     await leader.terminate();
     const atKill = writer.acknowledged.length;
@@ -54,7 +54,7 @@ test(`failover: no acknowledged write is lost when the leader is killed ${KILLS}
     leader.launch();
   }
   await writer.stop();
-  await cluster.converged();
+  await cluster.waitForConvergence();
 
   const sorted = gapsMs.toSorted((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0;

@@ -32,7 +32,7 @@ test("a node restarted without its peers serves committed data, after both a cle
   const client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 20_000 });
   t.after(() => client.close());
   await client.put("early", "1");
-  await cluster.converged();
+  await cluster.waitForConvergence();
   for (const node of cluster.nodes) await node.terminate("SIGTERM");
   for (const node of cluster.nodes) {
     node.launch();

@@ -92,7 +92,7 @@ test("membership: no acknowledged write is lost when a cluster grows from 3 to 5
     assert.equal((await grow(cluster, client)).id, id);
     await written(WRITES_BETWEEN);
   }
-  const leader = await cluster.leader();
+  const leader = await cluster.waitForLeader();
   await change(client, { kind: "remove", id: leader.id });
   await settledWith(cluster, (voters) => !voters.includes(leader.id));
   const left = await eventually("the removed leader to retire", async () => {
@@ -111,7 +111,7 @@ test("membership: no acknowledged write is lost when a cluster grows from 3 to 5
 
   const statuses = await settledWith(cluster, (voters) => voters.length === 3);
   assert.deepEqual(votersOf(statuses[0] as NodeStatus), cluster.ids.toSorted());
-  await cluster.converged();
+  await cluster.waitForConvergence();
   assert.deepEqual(await writer.lost(client), [], "acknowledged writes are lost");
   t.diagnostic(
     `longest gap in acknowledged writes: ${writer.longestGapSince(startedMs).toFixed(0)} ms; ` +
@@ -162,7 +162,7 @@ async function killLeaderAt(
   phase: number,
 ): Promise<void> {
   await client.put(`before ${phase}`, "1");
-  const leader = await cluster.leader();
+  const leader = await cluster.waitForLeader();
   const victim = cluster.otherThan(leader);
   const place = await cluster.launchJoining();
   // Two voters change at once: a new one comes in the place of a follower (joint consensus).
@@ -212,7 +212,7 @@ test("membership: a node wiped with rm -rf is refused, and can be replaced by a 
   const cluster = await Daemons.start(t, { size: 3 });
   const client = clientOf(t, cluster);
   await client.put("kept", "1");
-  const leader = await cluster.leader();
+  const leader = await cluster.waitForLeader();
   const wiped = cluster.otherThan(leader);
   await wiped.terminate();
   rmSync(wiped.dataDirectory, { recursive: true });
@@ -232,7 +232,7 @@ test("membership: a node wiped with rm -rf is refused, and can be replaced by a 
   await settledWith(cluster, (voters) => !voters.includes(wiped.id));
   await cluster.retire(wiped);
   const successor = await grow(cluster, client);
-  const statuses = await cluster.converged();
+  const statuses = await cluster.waitForConvergence();
   assert.equal(statuses.length, 3);
   const reader = new QuorateClient({ endpoints: [successor.address], timeoutMs: GENEROUS_MS });
   t.after(() => reader.close());

@@ -67,11 +67,11 @@ async function runOnce(t: TestContext, environment: Record<string, string>): Pro
   });
   const client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
   t.after(() => client.close());
-  const node = await cluster.leader();
+  const node = await cluster.waitForLeader();
   const traces: string[] = [];
   for (const [life, signal] of (["SIGTERM", "SIGKILL", "SIGTERM"] as const).entries()) {
     if (life > 0) node.launch();
-    await cluster.leader();
+    await cluster.waitForLeader();
     for (let put = 0; put < PUTS; put += 1) {
       await client.put(`key-${put % 7}`, `life ${life} put ${put} ${"x".repeat(400)}`);
     }

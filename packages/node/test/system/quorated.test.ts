@@ -26,8 +26,8 @@ function lastCode(log: string): unknown {
 // Rules: 61
 test("quorated: on SIGTERM, the leader transfers leadership and exits with code 0, losing no acknowledged write", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
-  await cluster.converged();
-  const leader = await cluster.leader();
+  await cluster.waitForConvergence();
+  const leader = await cluster.waitForLeader();
   const client = await RawClient.connect(leader.address);
   const put = await client.ask({ type: "Put", key: bytes("hello"), value: bytes("world") });
   assert.equal(put.type, "PutReply");
@@ -35,7 +35,7 @@ test("quorated: on SIGTERM, the leader transfers leadership and exits with code 
   const signalledMs = realTimeMs();
   assert.equal(await leader.terminate("SIGTERM"), 0);
   const exitMs = realTimeMs() - signalledMs;
-  const next = await cluster.leader();
+  const next = await cluster.waitForLeader();
   assert.notEqual(next, leader);
   const handed = leader.log.find(({ event }) => event === "transferEnded");
   assert.equal(handed?.["moved"], true, JSON.stringify(leader.log.slice(-6)));
@@ -51,8 +51,8 @@ test("quorated: on SIGTERM, the leader transfers leadership and exits with code 
 
 test("quorated: a follower starts an election at once when it detects that the leader's process has exited", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
-  await cluster.converged();
-  const leader = await cluster.leader();
+  await cluster.waitForConvergence();
+  const leader = await cluster.waitForLeader();
   const { currentTerm } = await cluster.status(leader);
   const killedMs = realTimeMs();
   await leader.terminate();
@@ -70,7 +70,7 @@ test("quorated: a follower starts an election at once when it detects that the l
 });
 
 test("quorated: a second signal during shutdown makes the daemon exit at once, without losing data", async (t) => {
-  const daemon = await (await Daemons.start(t)).leader();
+  const daemon = await (await Daemons.start(t)).waitForLeader();
   const client = await RawClient.connect(daemon.address);
   const put = await client.ask({ type: "Put", key: bytes("k"), value: bytes("v") });
   assert.equal(put.type, "PutReply");
@@ -101,7 +101,7 @@ test("quorated: a failed disk write aborts the process, even if the error cannot
       commandPrefix: () => ["bash", "-c", 'exec "$0" "$@" > >(cat) 2>&1'],
       flags: logged ? [] : ["--log-file", logFile],
     });
-    const daemon = await cluster.leader();
+    const daemon = await cluster.waitForLeader();
     const client = await RawClient.connect(daemon.address);
     // From now on every write to a file fails with EFBIG, and no core is dumped.
     assert.equal(
@@ -129,7 +129,7 @@ test("quorated: reports all configuration errors together and exits with code 2"
 });
 
 test("quorated: exits with code 9 if the data directory or port is in use, or the data is another cluster's", async (t) => {
-  const holder = await (await Daemons.start(t)).leader();
+  const holder = await (await Daemons.start(t)).waitForLeader();
   const [otherPort] = await freePorts(1);
   const flagsIn = (folder: string, clusterId = "test"): string[] => [
     `--name=${holder.id}`,

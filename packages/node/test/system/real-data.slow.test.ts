@@ -66,14 +66,14 @@ test("real data: every acknowledged write of a bulk import reaches all nodes, al
   }
   let killed = null as Promise<Daemon> | null;
   async function killLeader(): Promise<Daemon> {
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     await leader.terminate();
     return leader;
   }
   await Promise.all(Array.from({ length: WRITERS }, importPairs));
   assert.ok(killed !== null, "no leader was killed");
   (await killed).launch();
-  await cluster.converged();
+  await cluster.waitForConvergence();
 
   for (const node of cluster.nodes) {
     const reader = new QuorateClient({

@@ -19,7 +19,7 @@ testWithRelease(
   "e4499008",
   "application commands are retried automatically only after a held upgrade is finished",
   async (t, programs) => {
-    const released = (await import(programs.embedding ?? "")) as typeof today;
+    const released = (await import(programs.embeddingModule ?? "")) as typeof today;
     const members = await EmbeddedMembers.prepare(t, 3);
     const counters = new FatalCounters();
     const nodes = new Map<string, Member>();

@@ -23,7 +23,7 @@ async function fillPastASnapshot(cluster: Daemons, client: QuorateClient): Promi
     const key = `key/${revisions.length}`;
     revisions.push((await client.put(key, key.padEnd(1000))).revision);
   };
-  const { lastLogIndex } = await cluster.status(await cluster.leader());
+  const { lastLogIndex } = await cluster.status(await cluster.waitForLeader());
   await until("a snapshot on every node", async () => {
     await write();
     return (await cluster.statuses()).every(({ snapshotIndex }) => snapshotIndex > lastLogIndex);
@@ -35,7 +35,7 @@ async function fillPastASnapshot(cluster: Daemons, client: QuorateClient): Promi
 async function crashAndUpgradeAll(cluster: Daemons): Promise<void> {
   await Promise.all(cluster.nodes.map((node) => node.terminate("SIGKILL")));
   for (const node of cluster.nodes) node.launch({ program: QUORATED });
-  const statuses = await cluster.converged();
+  const statuses = await cluster.waitForConvergence();
   assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
 }
 

@@ -42,8 +42,8 @@ class CopyingCounter extends Counter {
 testWithRelease(
   "179b542",
   "embedded members survive a rolling upgrade that also adds an application hash",
-  async (t, { embedding }) => {
-    const released = (await import(embedding ?? "")) as typeof Embedding;
+  async (t, { embeddingModule }) => {
+    const released = (await import(embeddingModule ?? "")) as typeof Embedding;
     const members = await EmbeddedMembers.prepare(t, 3);
     const settings = FREQUENT_SNAPSHOTS;
     const nodes = await Promise.all(

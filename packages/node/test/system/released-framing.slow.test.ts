@@ -15,12 +15,14 @@ for (const release of ["787ceaa", "179b542"] as const) {
     { skip },
     async (t) => {
       assert.ok(typeof programs !== "string");
-      const released = (await import(programs.client)) as { QuorateClient: typeof QuorateClient };
+      const released = (await import(programs.clientModule)) as {
+        QuorateClient: typeof QuorateClient;
+      };
       const cluster = await Daemons.start(t, { size: 3, program: programs.quorated });
       for (const node of [cluster.node("n1"), cluster.node("n2")]) {
         await node.terminate("SIGTERM");
         node.launch({ program: QUORATED });
-        await cluster.converged();
+        await cluster.waitForConvergence();
       }
       const options = { endpoints: cluster.endpoints, timeoutMs: 60_000 };
       const today = new QuorateClient(options);
@@ -30,7 +32,7 @@ for (const release of ["787ceaa", "179b542"] as const) {
       for (const leader of ["n1", "n3"]) {
         await eventually(`${leader} to lead`, async () => {
           await today.moveLeader(leader).catch(() => null);
-          return (await cluster.leaderNow())?.nodeId === leader ? true : null;
+          return (await cluster.currentLeaderStatus())?.nodeId === leader ? true : null;
         });
         for (const [at, [writer, reader]] of (
           [
@@ -42,7 +44,7 @@ for (const release of ["787ceaa", "179b542"] as const) {
           await writer.put("large", value);
           assert.ok(value.equals((await reader.get("large")).found?.value ?? Buffer.alloc(0)));
         }
-        await cluster.converged();
+        await cluster.waitForConvergence();
       }
     },
   );

@@ -16,7 +16,7 @@ import { bytes, RawClient } from "../server/raw-client.ts";
 async function upgrade(cluster: Daemons, node: Daemon): Promise<void> {
   await node.terminate("SIGTERM");
   node.launch({ program: QUORATED });
-  await cluster.converged();
+  await cluster.waitForConvergence();
 }
 
 testWithRelease(
@@ -47,10 +47,15 @@ testWithRelease(
       // The follower encodes the first before it has the leader's hello, and the second after.
       await until(`two writes in a row that reach ${leader.id}`, async () => {
         await cluster.client.moveLeader(leader.id).catch(() => null);
-        return (await cluster.leader()) === leader && (await isWritten()) && (await isWritten());
+        return (
+          (await cluster.waitForLeader()) === leader && (await isWritten()) && (await isWritten())
+        );
       });
     }
-    assert.equal(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size, 1);
+    assert.equal(
+      new Set((await cluster.waitForConvergence()).map(({ stateHash }) => stateHash)).size,
+      1,
+    );
   },
 );
 
@@ -61,7 +66,10 @@ testWithRelease(
     const cluster = await Daemons.start(t);
     const { endpoints, directory } = cluster;
     await using client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS });
-    await until("format 11", async () => ((await cluster.leaderNow())?.format ?? 0) >= 11);
+    await until(
+      "format 11",
+      async () => ((await cluster.currentLeaderStatus())?.format ?? 0) >= 11,
+    );
     const command = [released.quorate, "--endpoints", endpoints.join(), "--timeout", "1m"];
     const [port] = await freePorts(1);
     const archive = ["archive", join(directory, "archive"), "--http-listen", String(port)];

@@ -15,7 +15,7 @@ for (const commit of ["787ceaa", "179b542"] as const) {
     { skip },
     async (t) => {
       assert.ok(typeof released !== "string");
-      const { QuorateClient: OldClient } = await import(released.client);
+      const { QuorateClient: OldClient } = await import(released.clientModule);
       const [config] = await localConfigs(t, 1);
       const first = await startOne(t, config);
       const connect = (): QuorateClient => {
@@ -45,7 +45,7 @@ test(
   { skip },
   async (t) => {
     assert.ok(typeof released !== "string");
-    const { QuorateClient: OldClient } = await import(released.client);
+    const { QuorateClient: OldClient } = await import(released.clientModule);
     const options = { endpoints: (await startServers(t, 1)).map((one) => one.listenAddress) };
     const clients: QuorateClient[] = [new OldClient(options), new QuorateClient(options)];
     t.after(() => Promise.all(clients.map((client) => client.close())));

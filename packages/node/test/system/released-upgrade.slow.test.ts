@@ -39,7 +39,7 @@ test(
         await catchUpBySnapshot(cluster, node, FIRST);
         await writer.pausedFor(() => requireOneHash(cluster));
       }
-      const before = await cluster.status(await cluster.leader());
+      const before = await cluster.status(await cluster.waitForLeader());
       assert.equal(before.configurationIndex, 0, "a release that cannot read an origin gets none");
       assert.equal(await refusalOfTransaction(client), "notUpgraded");
       await eventually(
@@ -157,7 +157,7 @@ async function refusesLargeValues(cluster: Daemons): Promise<void> {
   ] as const;
   for (const request of requests) {
     const { code, message } = await eventually("an upgraded leader to refuse", async () => {
-      const reply = await sender.ask((await cluster.leader()).address, request);
+      const reply = await sender.ask((await cluster.waitForLeader()).address, request);
       assert.ok(reply === null || reply.type === "ErrorReply");
       return reply?.code === "notUpgraded" || reply?.code === "tooLarge" ? reply : null;
     });
@@ -187,7 +187,7 @@ async function lead(cluster: Daemons, client: QuorateClient, node: Daemon): Prom
   await until(`${node.id} to lead`, async () => {
     // A transfer fails while its target is still catching up.
     await client.moveLeader(node.id).catch(() => null);
-    return (await cluster.leader()) === node;
+    return (await cluster.waitForLeader()) === node;
   });
 }
 
@@ -195,7 +195,7 @@ async function lead(cluster: Daemons, client: QuorateClient, node: Daemon): Prom
 async function hasRandomSessionIds(cluster: Daemons): Promise<boolean> {
   using session = new Session(cluster);
   const id = await session.open();
-  return id > (await cluster.status(await cluster.leader())).lastLogIndex;
+  return id > (await cluster.status(await cluster.waitForLeader())).lastLogIndex;
 }
 
 async function firstKeys(watch: Watch, count: number): Promise<string[]> {
@@ -208,14 +208,14 @@ async function firstKeys(watch: Watch, count: number): Promise<string[]> {
 }
 
 async function requireOneHash(cluster: Daemons): Promise<void> {
-  const statuses = await cluster.converged();
+  const statuses = await cluster.waitForConvergence();
   assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
 }
 
 /** Waits until the node answers, and has applied something that was written after that. */
 async function appliesNewWrites(cluster: Daemons, node: Daemon): Promise<void> {
   await cluster.waitForStatus(node);
-  const { lastLogIndex } = await cluster.status(await cluster.leader());
+  const { lastLogIndex } = await cluster.status(await cluster.waitForLeader());
   await eventually(`${node.id} to catch up`, async () =>
     (await cluster.status(node)).lastApplied > lastLogIndex ? true : null,
   );
@@ -224,7 +224,7 @@ async function appliesNewWrites(cluster: Daemons, node: Daemon): Promise<void> {
 /** Stops the last old node until it needs a snapshot, which an upgraded node then sends. */
 async function catchUpBySnapshot(cluster: Daemons, old: Daemon, program: string): Promise<void> {
   await old.terminate("SIGTERM");
-  const { lastLogIndex } = await cluster.status(await cluster.leader());
+  const { lastLogIndex } = await cluster.status(await cluster.waitForLeader());
   await eventually("the others to cut their logs", async () => {
     const statuses = await cluster.statuses();
     return statuses.every(({ firstLogIndex }) => firstLogIndex > lastLogIndex + 2) ? true : null;
@@ -285,7 +285,7 @@ class Session {
   /** Returns its id. */
   async open(): Promise<number> {
     this.#id ??= await eventually("a session", async () => {
-      const { address } = await this.#cluster.leader();
+      const { address } = await this.#cluster.waitForLeader();
       const reply = await this.#sender.ask(address, { type: "OpenSession" });
       return reply?.type === "SessionReply" ? reply.sessionId : null;
     });
@@ -296,7 +296,7 @@ class Session {
     const session = { sessionId: await this.open(), serial, ackedBelow: 1 };
     const write = { key: Session.KEY, value: Buffer.from(`${serial}`), ifRevision: null, session };
     return await eventually(`write ${serial} to be answered`, async () => {
-      const { address } = await this.#cluster.leader();
+      const { address } = await this.#cluster.waitForLeader();
       const reply = await this.#sender.ask(address, { type: "Put", ...write });
       if (reply?.type === "ErrorReply") assert.notEqual(reply.code, "sessionExpired");
       return reply?.type === "PutReply" ? { ...reply, requestId: 0 } : null;

@@ -63,7 +63,7 @@ class TwoLineages {
   async start(id: string, program: string, ...flags: string[]): Promise<Daemon> {
     const daemon = this.daemon(id);
     daemon.launch({ program, flags });
-    await daemon.ready();
+    await daemon.waitUntilReady();
     return daemon;
   }
 
@@ -101,20 +101,20 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
   const upgrade = async (node: Daemon): Promise<void> => {
     await node.terminate("SIGTERM");
     node.launch({ program: QUORATED });
-    await cluster.converged();
+    await cluster.waitForConvergence();
   };
   await upgrade(cluster.node("n1"));
   const newcomer = await cluster.launchJoining();
   const { id, address } = newcomer;
   await client.changeMembers(add(id, address));
   await eventually(`${id} to vote`, async () => {
-    const { members } = await cluster.status(await cluster.leader());
+    const { members } = await cluster.status(await cluster.waitForLeader());
     return members.some((one) => one.id === id && one.role === "voter") ? true : null;
   });
   await upgrade(newcomer);
   await client.changeMembers({ kind: "remove", id: "n2" });
   await cluster.retire(cluster.node("n2"));
-  const { configurationIndex } = await cluster.status(await cluster.leader());
+  const { configurationIndex } = await cluster.status(await cluster.waitForLeader());
   await upgrade(cluster.node("n3"));
   await eventually("the lineage to get its origin", async () => {
     const statuses = await cluster.statuses();

@@ -15,7 +15,7 @@ const SNAPSHOT_LOG_BYTES = 65_536;
 /** A node that leads alone. */
 async function startOne(t: TestContext, ...more: string[]): Promise<Daemon> {
   const flags = ["--snapshot-log-bytes", String(SNAPSHOT_LOG_BYTES), ...more];
-  return (await Daemons.start(t, { flags })).leader();
+  return (await Daemons.start(t, { flags })).waitForLeader();
 }
 
 function isInstalled(command: string, flag: string): boolean {

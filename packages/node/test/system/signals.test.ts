@@ -9,7 +9,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 test("signals: SIGHUP, SIGUSR1 and SIGUSR2 reopen the log file and do not start the debugger", async (t) => {
   const logFile = join(temporaryFolder(t), "n1.log");
   const cluster = await Daemons.start(t, { flags: ["--log-file", logFile] });
-  const daemon = await cluster.leader();
+  const daemon = await cluster.waitForLeader();
   for (const signal of ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const) {
     renameSync(logFile, `${logFile}.${signal}`);
     daemon.signal(signal);
@@ -24,11 +24,11 @@ test("signals: SIGHUP, SIGUSR1 and SIGUSR2 reopen the log file and do not start 
 
 test("signals: the daemon logs which signal stopped it", async (t) => {
   const cluster = await Daemons.start(t);
-  const daemon = await cluster.leader();
+  const daemon = await cluster.waitForLeader();
   for (const signal of ["SIGQUIT", "SIGPWR", "SIGINT", "SIGTERM"] as const) {
     if (signal === "SIGPWR" && process.platform !== "linux") continue;
     if (!daemon.isRunning) daemon.launch();
-    await daemon.ready();
+    await daemon.waitUntilReady();
     assert.equal(await daemon.terminate(signal), 0, signal);
     assert.ok(
       daemon.log.some(({ msg }) => msg === `stopping: ${signal}`),
@@ -39,7 +39,7 @@ test("signals: the daemon logs which signal stopped it", async (t) => {
 
 test("signals: SIGTERM during startup terminates the daemon", async (t) => {
   const cluster = await Daemons.start(t);
-  const daemon = await cluster.leader();
+  const daemon = await cluster.waitForLeader();
   await daemon.terminate();
   daemon.launch();
   await daemon.waitForLog(({ msg }) => msg === "starting");

@@ -25,7 +25,7 @@ for (const [how, flags] of [
     let refused = 0;
     for (let number = 1; number <= TRIES; number += 1) {
       await client.put("k", `old ${number}`);
-      const leader = await cluster.leader();
+      const leader = await cluster.waitForLeader();
       // Not the client library: that gives a silent connection up, and would hear no answer.
       const paused = await RawClient.connect(leader.address);
       await paused.ask(GET);
@@ -53,7 +53,7 @@ for (const [how, flags] of [
         assert.equal(value, `new ${number}`, `try ${number}: an answer from the past`);
       }
       paused.close();
-      await cluster.converged();
+      await cluster.waitForConvergence();
     }
     assert.equal(answered + refused, TRIES * READS, "each read was heard of");
     assert.ok(answered > 0, "no read was answered: nothing was shown");

@@ -113,7 +113,7 @@ function problemWith(
 
 test("the linearizability checker accepts a real cluster's history across a leader kill, and rejects tampered versions of it", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
-  const leader = await cluster.leader();
+  const leader = await cluster.waitForLeader();
   const watcher = new RecordingClient("watcher", [leader.address]);
   const last = new RecordingClient("last", cluster.endpoints);
   const workers = CLIENTS.map((name) => new RecordingClient(name, cluster.endpoints));

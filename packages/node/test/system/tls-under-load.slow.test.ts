@@ -20,7 +20,7 @@ async function startCluster(t: TestContext, ...flags: string[]): Promise<Daemons
   writeFileSync(path, serializeClusterKey(KEY), { mode: 0o600 });
   const cluster = await Daemons.start(t, { size: 3, flags: [`--cluster-key=${path}`, ...flags] });
   await cluster.client.put("a", "1");
-  await cluster.converged();
+  await cluster.waitForConvergence();
   return cluster;
 }
 
@@ -29,7 +29,7 @@ test(
   LONG,
   async (t) => {
     const cluster = await startCluster(t);
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     const { currentTerm } = await cluster.status(leader);
     const target = { host: "127.0.0.1", port: leader.port };
     for (let count = 0; count < 1000; count += 1) {
@@ -55,7 +55,7 @@ test(
     t.diagnostic(`${completed} handshakes completed`);
     assert.ok(completed >= 256);
     assert.deepEqual(
-      (await cluster.converged()).map((each) => each.currentTerm),
+      (await cluster.waitForConvergence()).map((each) => each.currentTerm),
       [currentTerm, currentTerm, currentTerm],
     );
   },
@@ -66,10 +66,10 @@ test(
   LONG,
   async (t) => {
     const cluster = await startCluster(t, "--election-timeout-ms=5000");
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     const startMs = realTimeMs();
     await leader.terminate("SIGKILL");
-    await eventually("a new leader", () => cluster.leaderNow(), 4000, 2);
+    await eventually("a new leader", () => cluster.currentLeaderStatus(), 4000, 2);
     t.diagnostic(`a new leader after ${Math.round(realTimeMs() - startMs)} ms`);
   },
 );

@@ -88,9 +88,9 @@ test("a node's recorded trace is bounded in size, and replaying it detects an al
   assert.ok(trace !== undefined && trace.saved.length > 2);
   const lines = linesOf(trace.encodeAllPages());
   assert.ok(lines.length <= 4);
-  const { position } = trace.page(null, 0);
+  const { position } = trace.readPage(null, 0);
   assert.deepEqual(
-    [trace.page("b", position), trace.page("b", 0), trace.page("other", position)].map(
+    [trace.readPage("b", position), trace.readPage("b", 0), trace.readPage("other", position)].map(
       ({ isFresh }) => isFresh,
     ),
     [false, true, true],
@@ -116,7 +116,7 @@ test("a node refuses to start sending its debug trace if its Raft log has too ma
   assert.equal(traceOf(2).explainIfPageTooLarge(null, 0), null);
   const long = traceOf(3);
   assert.match(long.explainIfPageTooLarge(null, 0) ?? "", /a log of 3 entries/u);
-  assert.equal(long.explainIfPageTooLarge("b", long.page(null, 0).position), null);
+  assert.equal(long.explainIfPageTooLarge("b", long.readPage(null, 0).position), null);
 });
 
 test("each simulated teaching scenario goes wrong only when the Raft rule that it demonstrates is disabled", () => {

@@ -12,7 +12,7 @@ import { testNode } from "../server/test-node.ts";
 const MEMBERS: KnownMembers = {
   configuration: configurationOf({ voters: ["n1", "n2", "n3"], retired: ["n9"] }),
   configurationIndex: 7,
-  isCommitted: true,
+  isConfigurationCommitted: true,
   origin: null,
   isEmpty: false,
   hasIntactLog: true,
@@ -142,7 +142,7 @@ test("admission: a removed node is refused for ever, once its removal is committ
   const refusal = await memory.admission.check(helloOf({ from: "n9", configurationIndex: 99 }));
   assert.equal(refusal?.code, "retired");
   assert.match(refusal.message, /n9 was removed from cluster test/u);
-  memory.members = { ...MEMBERS, isCommitted: false };
+  memory.members = { ...MEMBERS, isConfigurationCommitted: false };
   assert.equal(await memory.codeOf({ from: "n9" }), null);
 });
 

@@ -19,7 +19,7 @@ const WITH_ORIGIN: OwnLog = {
   clusterId: "same",
   nodeId: "n1",
   configuration: configurationOf({ voters: ["n1", "n2", "n3", "n4"], retired: ["n9"] }),
-  isCommitted: true,
+  isConfigurationCommitted: true,
   origin: {
     id: "ours",
     founders: ["n1", "n2", "n3"].map((id) => ({ id, incarnation: `${id}-data` })),

@@ -193,7 +193,7 @@ export class ApplicationFaults {
       return;
     }
     if (action === "rebuild") {
-      cluster.rebuild();
+      cluster.rebuildEmpty();
       this.#testbed.coverage.add("clustersRebuilt");
       onClusterReplaced();
     } else if (action === "restore" && this.#backups.length > 0) {
@@ -204,7 +204,7 @@ export class ApplicationFaults {
       // Each new leader logs a random id, called an epoch, and clients compare epochs to detect a
       // restore. So back up only once the cluster's current history (`lineage`) contains an epoch.
       // Restoring an earlier backup could go undetected (decision 0017).
-      this.#backups.push(cluster.backUp());
+      this.#backups.push(cluster.stopAndBackUp());
     }
     this.#startAll();
   }

@@ -78,7 +78,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   ]);
   await requireProgress(testbed, writers, [...lockers, ...permitUsers], 1);
 
-  testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
+  testbed.streams.faults = { ...(plan.streamFaults ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const faults = new ApplicationFaults(testbed, plan, {
     cluster,
     deployments,
@@ -225,7 +225,7 @@ function deploy(
 /**
  * Requires every simulated client to make progress. Each writer must get a write acknowledged. Each
  * of `otherUsers` must complete `requiredCompletions` more lock acquisitions or queries, which it
- * counts in `turns`.
+ * counts in `completionCount`.
  */
 async function requireProgress(
   testbed: Testbed,
@@ -234,13 +234,13 @@ async function requireProgress(
   requiredCompletions: number,
 ): Promise<void> {
   const writeGoals = writers.map(({ acknowledgedWriteCount }) => acknowledgedWriteCount + 1);
-  const completionGoals = otherUsers.map((user) => user.turns + requiredCompletions);
+  const completionGoals = otherUsers.map((user) => user.completionCount + requiredCompletions);
   const laggingPrograms = (): string[] =>
     [
       ...writers.filter(
         ({ acknowledgedWriteCount }, at) => acknowledgedWriteCount < (writeGoals[at] ?? 0),
       ),
-      ...otherUsers.filter((user, at) => user.turns < (completionGoals[at] ?? 0)),
+      ...otherUsers.filter((user, at) => user.completionCount < (completionGoals[at] ?? 0)),
     ].map(({ program }) => program.name);
   requireInvariant(
     await testbed.runUntil(() => laggingPrograms().length === 0, LIVENESS_LIMIT_MS),

@@ -13,7 +13,7 @@ export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): s
  */
 export class AppliedChanges {
   /** The name of the cluster that this lineage belongs to. */
-  readonly cluster: string;
+  readonly clusterName: string;
   revision = 0;
   /**
    * The store's revision when the first epoch was written to the log, or Infinity before that. An
@@ -34,7 +34,7 @@ export class AppliedChanges {
   readonly #restoredFrom: AppliedChanges | null;
 
   constructor(cluster: string, restoredFrom: AppliedChanges | null = null) {
-    this.cluster = cluster;
+    this.clusterName = cluster;
     this.#restoredFrom = restoredFrom;
   }
 

@@ -12,7 +12,7 @@ import type { NodeSettings, ServingNode } from "../machine/node-settings.ts";
 import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
 export interface DeploymentOptions extends Partial<
-  Pick<NodeSettings, "storeLimits" | "issuer" | "budgetBytes" | "createApplication">
+  Pick<NodeSettings, "storeLimits" | "issuer" | "memoryBudgetBytes" | "createApplication">
 > {
   readonly name: string;
   /** The host of each node, in the order n1, n2, … */
@@ -88,9 +88,9 @@ export class Deployment {
 
   /**
    * Stops all nodes and copies their disks. The nodes stay down, as they do after {@link restore}
-   * and {@link rebuild}.
+   * and {@link rebuildEmpty}.
    */
-  backUp(): Backup {
+  stopAndBackUp(): Backup {
     this.stop();
     return this.snapshotDisks();
   }
@@ -115,7 +115,7 @@ export class Deployment {
    * Stops all nodes and gives them new, empty data directories. The names, addresses and cluster id
    * stay the same.
    */
-  rebuild(): void {
+  rebuildEmpty(): void {
     this.stop();
     this.#testbed.trace.record("rebuild", this.#options.name, 0);
     this.#lineage.endedAtMs = this.#testbed.nowMs;

@@ -100,8 +100,8 @@ export async function checkOutages(
 }
 
 /**
- * Holds three kinds of lease: that of a registered service, one that is never renewed, and several
- * that are renewed the way etcd's clients renew theirs.
+ * Holds three kinds of lease: a registered service's lease, a lease that is never renewed, and
+ * several leases that are renewed as an etcd client would renew them.
  */
 class LeaseHolders {
   readonly program: SimProgram;

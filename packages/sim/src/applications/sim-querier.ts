@@ -11,7 +11,7 @@ const PAUSE_MEAN_MS = 60;
 export class SimQuerier {
   readonly program: SimProgram;
   /** Queries that were answered. */
-  turns = 0;
+  completionCount = 0;
   readonly #ledger: CommandLedger;
   readonly #endpoints: readonly string[];
   #isActive = true;
@@ -45,6 +45,6 @@ export class SimQuerier {
     world.trace.record("query", name, result instanceof RequestError ? result.code : minCount);
     if (result instanceof RequestError) return;
     check(result);
-    if (result !== null) this.turns += 1;
+    if (result !== null) this.completionCount += 1;
   }
 }

@@ -69,9 +69,10 @@ export class SimWriter {
     const previousWrite = this.#lastAcknowledged;
     if (previousWrite !== null) {
       requireInvariant(
-        previousWrite.cluster === lineage.cluster,
+        previousWrite.cluster === lineage.clusterName,
         "One History",
-        () => `${name} has moved from the cluster ${previousWrite.cluster} to ${lineage.cluster}`,
+        () =>
+          `${name} has moved from the cluster ${previousWrite.cluster} to ${lineage.clusterName}`,
       );
       requireInvariant(
         this.#isLineageChangeAllowed ||
@@ -81,7 +82,7 @@ export class SimWriter {
           `${name} writes to a lineage without its ${previousWrite.change}, and was not notified`,
       );
     }
-    this.#lastAcknowledged = { revision, change, cluster: lineage.cluster };
+    this.#lastAcknowledged = { revision, change, cluster: lineage.clusterName };
     // Leaders write random ids, called epochs, to the log, and a client compares them to detect a
     // restore or rebuild. A write from before the first epoch leaves the client nothing to compare.
     // Its next write may then go to another lineage without an error (decision 0017).

@@ -23,8 +23,9 @@ type WriteOutcomes = Map<string, boolean>;
 export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("tight budget");
   const hosts = ["t1", "t2", "t3"];
-  const cluster = new Deployment(testbed, { name: "tight", hosts, budgetBytes: BUDGET_BYTES });
-  const createProgram = (name: string, endpoints = cluster.endpoints): SimProgram =>
+  const options = { name: "tight", hosts, memoryBudgetBytes: BUDGET_BYTES };
+  const cluster = new Deployment(testbed, options);
+  const startClient = (name: string, endpoints = cluster.endpoints): SimProgram =>
     new SimProgram(name, testbed, random.fork(name), { endpoints, timeoutMs: 10_000 });
   const eventually = async (isDone: () => boolean, text: string): Promise<void> =>
     requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => text);
@@ -35,9 +36,9 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const reachableNodeIndex = random.below(hosts.length);
   testbed.partition("far", hosts.toSpliced(reachableNodeIndex, 1));
   const heavyClients = [
-    createProgram("g1"),
-    createProgram("g2"),
-    createProgram("far", [cluster.endpoints[reachableNodeIndex] ?? ""]),
+    startClient("g1"),
+    startClient("g2"),
+    startClient("far", [cluster.endpoints[reachableNodeIndex] ?? ""]),
   ];
   const outcomes: WriteOutcomes = new Map();
   let activeWriters = 0;
@@ -62,7 +63,7 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   await testbed.runFor(1500);
   await eventually(() => activeWriters === 0, "requests hang while the memory budget is short");
 
-  const reader = createProgram("modest");
+  const reader = startClient("modest");
   const listing: { keys?: Set<string> } = {};
   reader.run(async () => {
     const { kvs } = await reader.client.list({ prefix: "done/" });

@@ -41,13 +41,13 @@ const BACKGROUND_BYTES_PER_SECOND = 25_000;
 /** Applies the plan's bandwidth limits, for the whole run. */
 export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: SeededRandom): void {
   const { streams, nodes } = cluster;
-  if (plan.thinLinks === null || streams === null) return;
-  const { shape, ...limit } = plan.thinLinks;
-  const ids = shape === "oneNode" ? [random.pick(nodes).id] : nodes.map(({ id }) => id);
-  for (const host of shape === "client" ? [CLIENT_HOST] : ids) {
+  if (plan.bandwidthLimits === null || streams === null) return;
+  const { scope, ...limit } = plan.bandwidthLimits;
+  const ids = scope === "oneNode" ? [random.pick(nodes).id] : nodes.map(({ id }) => id);
+  for (const host of scope === "client" ? [CLIENT_HOST] : ids) {
     streams.links.limit(host, {
-      ...(shape === "downlinks" ? {} : { up: limit }),
-      ...(shape === "uplinks" ? {} : { down: limit }),
+      ...(scope === "downlinks" ? {} : { up: limit }),
+      ...(scope === "uplinks" ? {} : { down: limit }),
     });
   }
 }
@@ -60,7 +60,7 @@ export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: Se
  */
 export async function checkThinLinks(
   cluster: SimCluster,
-  { shape, delayUs }: BandwidthLimits,
+  { scope, delayUs }: BandwidthLimits,
   random: SeededRandom,
 ): Promise<void> {
   await cluster.runUntil(() => false, SETTLE_US);
@@ -79,7 +79,7 @@ export async function checkThinLinks(
   const downFollower = followers.length < 2 ? null : random.pick(followers);
   const lastIndexAtCrash = downFollower?.view()?.lastLogIndex ?? 0;
   if (downFollower !== null) cluster.crash(downFollower);
-  if (shape === "all" && delayUs > LAN_DELAY_MAX_US) transfers.stallLeaderOnce();
+  if (scope === "all" && delayUs > LAN_DELAY_MAX_US) transfers.stallLeaderOnce();
   await transfers.check("puts", putPayload, putAll);
   await transfers.check("gets", { client: 0, leader: totalValueBytes }, () =>
     Promise.all(values.map((_, at) => client.get(`large/${at}`))),

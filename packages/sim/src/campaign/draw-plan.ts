@@ -120,8 +120,8 @@ export function drawPlan(
     },
     faults,
     network: drawNetwork(random, picker),
-    streams: usesStreams ? drawStreams(streamRandom, streamPicker) : null,
-    thinLinks: null,
+    streamFaults: usesStreams ? drawStreams(streamRandom, streamPicker) : null,
+    bandwidthLimits: null,
     disk: drawDisk(random, picker),
     loopIterationMeanUs: random.fork("turns").pick([0, 100, 1_000]),
     faultGapMeanUs: random.pick([80_000, 250_000, 800_000]),
@@ -130,7 +130,7 @@ export function drawPlan(
       logBytes: random.pick([300, 2000, 10_000, Number.MAX_SAFE_INTEGER]),
       pieceMaxBytes: random.pick([40, 300, 4000]),
       sendBytesPerSecond: random.pick([10_000, 100_000, 10_000_000]),
-      damageChance: faults.has("snapshotDamage") ? 0.3 : 0,
+      corruptionChance: faults.has("snapshotDamage") ? 0.3 : 0,
     },
     hasSnapshotConflict: random.fork("meetings").chance(SNAPSHOT_CONFLICT_SHARE),
     membershipChangeGapMeanUs: random.pick([null, 60_000, 200_000, 600_000]),
@@ -178,7 +178,7 @@ function drawNetwork(random: SeededRandom, picker: FaultPicker): NetworkFaults {
     delayMeanUs: random.pick([150, 1_000, 8_000]),
     longDelayChance: picker.pick("longDelay", [0.001, 0.01], 0),
     longDelayMaxUs: random.pick([100_000, 1_000_000]),
-    arrivalGridUs: random.pick([1, 100, 2_000]),
+    delayGranularityUs: random.pick([1, 100, 2_000]),
   };
 }
 
@@ -186,14 +186,14 @@ function drawStreams(random: SeededRandom, picker: FaultPicker): StreamFaults {
   return {
     ...HEALTHY_STREAMS,
     latencyMeanUs: random.pick([150, 1_000, 8_000]),
-    arrivalGridUs: random.pick([1, 100, 2_000]),
+    latencyGranularityUs: random.pick([1, 100, 2_000]),
     bytesPerMs: random.pick([200, 5_000, 100_000]),
     segmentMaxBytes: random.pick([700, 1_460, 64 * 1024]),
     windowBytes: picker.pick("smallWindow", [1_500, 6_000], HEALTHY_STREAMS.windowBytes),
     resetChance: picker.pick("streamReset", [0.0005, 0.005], 0),
-    oddReadChance: picker.pick("oddRead", [0.05, 0.5, 0.9], 0),
+    tinyReadChance: picker.pick("oddRead", [0.05, 0.5, 0.9], 0),
     slowReaderChance: picker.pick("slowReader", [0.05, 0.3], 0),
-    resetAfterCutChance: picker.pick("resetAfterCut", [0.2, 0.9], 0),
+    resetAfterPartitionChance: picker.pick("resetAfterCut", [0.2, 0.9], 0),
   };
 }
 

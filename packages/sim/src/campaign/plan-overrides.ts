@@ -158,7 +158,7 @@ export function enabledFeatures(plan: SimulationPlan): Dispensable[] {
     if (activity === "store") return plan.store !== null;
     if (activity === "etcdApi") return plan.store?.etcdNodeId !== undefined;
     if (activity === "expiry") {
-      return plan.streams !== null && plan.sessionTtlMs < SESSION_TTL_DEFAULT_MS;
+      return plan.streamFaults !== null && plan.sessionTtlMs < SESSION_TTL_DEFAULT_MS;
     }
     return plan.snapshots.logBytes < Number.MAX_SAFE_INTEGER;
   });

@@ -96,7 +96,7 @@ class Shrinker {
     const plan = planForSeed(this.#options.seed, this.#smallestRun.overrides);
     // Prefer the message-level network model, whose traces are easier to read than those of byte
     // streams.
-    if (plan.streams !== null) {
+    if (plan.streamFaults !== null) {
       await this.#tryOverrides({ ...this.#smallestRun.overrides, fabric: "messages" });
     }
     // Likewise, prefer the storage model to a real database.

@@ -99,7 +99,7 @@ export const BANDWIDTH_LIMIT_SCOPES = ["all", "uplinks", "downlinks", "oneNode",
 
 export interface BandwidthLimits extends LinkLimit {
   /** Which links are limited. */
-  readonly shape: (typeof BANDWIDTH_LIMIT_SCOPES)[number];
+  readonly scope: (typeof BANDWIDTH_LIMIT_SCOPES)[number];
 }
 
 /** Everything that a seed determines before the run begins. All times are simulated. */
@@ -110,9 +110,9 @@ export interface SimulationPlan {
   readonly faults: ReadonlySet<Fault>;
   readonly network: NetworkFaults;
   /** Null if the run uses whole messages instead of byte streams. */
-  readonly streams: StreamFaults | null;
+  readonly streamFaults: StreamFaults | null;
   /** Limits on the bandwidth of the network links. Null if it is unlimited. */
-  readonly thinLinks: BandwidthLimits | null;
+  readonly bandwidthLimits: BandwidthLimits | null;
   readonly disk: DiskSpeed;
   /**
    * Mean duration of an event loop iteration. This is the window in which messages and reads can

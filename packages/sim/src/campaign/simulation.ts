@@ -215,9 +215,11 @@ async function runDefaultScenario(
   await subscriber?.requireConvergence();
   await requireBoundedLogs(cluster, plan);
   await requireNoHalfOpen(cluster);
-  // Runs with limited bandwidth (`thinLinks`) end here, because the checks below assume
+  // Runs with limited bandwidth (`bandwidthLimits`) end here, because the checks below assume
   // local-network latency.
-  if (plan.thinLinks !== null) return checkThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
+  if (plan.bandwidthLimits !== null) {
+    return checkThinLinks(cluster, plan.bandwidthLimits, random.fork("bulk"));
+  }
   await checkInvalidCallers(cluster);
   await checkImpostorRejected(cluster);
   await checkNoDisruption(cluster, plan, random.fork("disturb"));
@@ -233,8 +235,8 @@ async function runDefaultScenario(
   await forceSnapshotConflict(cluster, plan);
 }
 
-/** A watching client. `settle` moves it to a running node, so that it can catch up. */
-type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isCaughtUp">;
+/** A watching client. `resumeOnNewClient` moves it to a running node, so that it can catch up. */
+type AnyWatcher = Pick<SimWatcher, "resumeOnNewClient" | "stop" | "isCaughtUp">;
 
 /** The cluster's clients. */
 interface ClusterClients {
@@ -332,7 +334,7 @@ function startLockUsers(
   const endpoints = plan.configuration.voters.map(simAddress);
   return ["l1", "l2"].map((name) => {
     const program = new SimProgram(name, world, random.fork(name), { endpoints });
-    return new SimLockUser(program, () => cluster.locks);
+    return new SimLockUser(program, () => cluster.lockLedger);
   });
 }
 
@@ -421,7 +423,7 @@ async function requireWatchersCaughtUp(
   cluster: SimCluster,
   watchers: readonly AnyWatcher[],
 ): Promise<void> {
-  for (const watcher of watchers) watcher.settle();
+  for (const watcher of watchers) watcher.resumeOnNewClient();
   requireInvariant(
     await cluster.runUntil(() => watchers.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_US),
     "Watches Tell All",

@@ -34,8 +34,8 @@ export function withThinLinks(plan: SimulationPlan, random: SeededRandom): Simul
   const voters = ["n1", "n2", "n3", "n4", "n5"].slice(0, random.pick([3, 3, 5]));
   return {
     ...plan,
-    thinLinks: {
-      shape: random.pick(BANDWIDTH_LIMIT_SCOPES),
+    bandwidthLimits: {
+      scope: random.pick(BANDWIDTH_LIMIT_SCOPES),
       // 4 and 10 Mbit/s.
       bytesPerMs: random.pick([500, 500, 1250]),
       // The delay of each link. A round trip crosses at most four links, so its total delay is at

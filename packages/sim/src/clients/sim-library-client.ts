@@ -166,7 +166,7 @@ export class SimLibraryClient {
       change.key,
       encodeCommand({ ...change, ifRevision: null }),
     );
-    history.registerUnique(operation, this.#lastExpiredSession);
+    history.registerUniqueChange(operation, this.#lastExpiredSession);
     const sentUs = scheduler.nowUs;
     try {
       const { key } = change;

@@ -54,7 +54,7 @@ export class SimLibraryWatcher {
    * to the running nodes. The old client may be stuck, because all of its endpoints may have left
    * the cluster.
    */
-  settle(): void {
+  resumeOnNewClient(): void {
     this.stop();
     this.#startClientAndWatches(
       this.#cluster.nodes.filter(({ isRunning }) => isRunning).map(({ id }) => id),

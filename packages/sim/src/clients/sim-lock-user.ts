@@ -14,7 +14,7 @@ const MEAN_HOLD_TIMES_MS = [0, 0, 2, 100, 1500] as const;
 export class SimLockUser {
   readonly program: SimProgram;
   /** How many times this client has acquired a lock or won an election. */
-  turns = 0;
+  completionCount = 0;
   /** If set, each lock is released immediately, so that many handovers happen in a short time. */
   releasesAtOnce = false;
   readonly #ledger: () => LockLedger | null;
@@ -51,7 +51,7 @@ export class SimLockUser {
       await this.program.sleep(50);
       return;
     }
-    this.turns += 1;
+    this.completionCount += 1;
     world.trace.record("locked", holder, `${name} ${held.token}`);
     world.coverage.add("locksTaken");
     if (ledger === this.#ledger()) ledger?.onAcquired(holder, name, held);

@@ -19,7 +19,7 @@ const EVICTION_CHANCE = 0.05;
 export class SimPermitUser {
   readonly program: SimProgram;
   /** How many times its tasks have acquired a permit or the lock. */
-  turns = 0;
+  completionCount = 0;
   readonly #currentLedger: () => PermitLedger;
   readonly #stopController = new AbortController();
 
@@ -72,7 +72,7 @@ export class SimPermitUser {
 
   async #hold(ledger: PermitLedger, holding: Holding): Promise<void> {
     const { random, world, name } = this.program;
-    this.turns += 1;
+    this.completionCount += 1;
     world.trace.record("permit", name, holding.token);
     world.coverage.add("permitsTaken");
     if (ledger === this.#currentLedger()) ledger.onAcquired(name, holding);

@@ -46,7 +46,7 @@ export class SimWatch implements WatchSink {
     });
   }
 
-  ready(watcher: Watcher): void {
+  onWatcherReady(watcher: Watcher): void {
     if (this.#isDeliveryScheduled) return;
     this.#isDeliveryScheduled = true;
     const { scheduler, process } = this.#node;

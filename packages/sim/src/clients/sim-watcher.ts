@@ -50,7 +50,7 @@ export class SimWatcher {
   }
 
   /** Moves the watch to the leader, and stops switching nodes. */
-  settle(): void {
+  resumeOnNewClient(): void {
     this.#isSwitchingNodes = false;
     const leader = this.#cluster.leader();
     if (leader !== null) this.#open(leader);

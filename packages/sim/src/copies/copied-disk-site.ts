@@ -44,7 +44,7 @@ export class CopiedDiskSite extends SimSite {
   async writeNewKeys(count: number): Promise<void> {
     for (let left = count; left > 0; left--) {
       const key = `key/${this.acknowledgedKeys.length}`;
-      await this.request((client) => client.put(key, "x".repeat(400)));
+      await this.requestWithRetries((client) => client.put(key, "x".repeat(400)));
       this.acknowledgedKeys.push(key);
     }
     await this.testbed.runFor(300);

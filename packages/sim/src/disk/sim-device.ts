@@ -42,7 +42,8 @@ export class SimDevice {
 
   freeBytes({ disk, snapshots }: MemberData): number {
     const ownBytes =
-      disk.sizeBytes() + SimSnapshotFiles.bytesFrom(snapshots, disk.snapshot.lastIncludedIndex);
+      disk.sizeBytes() +
+      SimSnapshotFiles.totalBytesFromIndex(snapshots, disk.snapshot.lastIncludedIndex);
     const otherBytes = this.otherProgramsBytes + (this.hasReserve ? RESERVE_BYTES : 0);
     return Math.max(0, this.capacityBytes - ownBytes - otherBytes);
   }
@@ -104,7 +105,7 @@ function createVolume({ device, data, process }: DeviceContext): Volume {
       const space = {
         totalBytes: device.capacityBytes,
         freeBytes: device.freeBytes(data),
-        transientBytes: SimSnapshotFiles.bytesFrom(
+        transientBytes: SimSnapshotFiles.totalBytesFromIndex(
           data.snapshots,
           data.disk.snapshot.lastIncludedIndex + 1,
         ),

@@ -69,11 +69,11 @@ export class SimDirectory implements NodeDirectory {
 
   /** The store level (data format version) that a release must support to open this directory. */
   get requiredLevel(): number {
-    return this.#options.identity.requiredLevel;
+    return this.#options.identity.requiredStoreLevel;
   }
 
   requireStoreLevel(level: number): void {
-    this.#options.identity.requiredLevel = Math.max(this.requiredLevel, level);
+    this.#options.identity.requiredStoreLevel = Math.max(this.requiredLevel, level);
   }
 
   state(): "ok" | "full" {

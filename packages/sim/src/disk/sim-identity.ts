@@ -8,13 +8,14 @@ export function incarnationOf(id: NodeId): string {
 }
 
 /**
- * What a data directory stores besides the log. That is its incarnation, its boot number (count of
- * process starts), and the identity that each peer presented when it was last allowed to connect.
+ * What a data directory stores besides the log: its incarnation, its boot number and its peers'
+ * identities. The boot number counts process starts. Each identity is what the peer presented when
+ * it was last allowed to connect.
  */
 export class SimIdentity {
   readonly incarnation: string;
   /** The store level (data format version) that a release must support to open the directory. */
-  requiredLevel = 1;
+  requiredStoreLevel = 1;
   readonly #node: NodeId;
   #bootNumber = 0;
   #peers = new Map<NodeId, PeerBoot>();
@@ -28,7 +29,7 @@ export class SimIdentity {
   copy(): SimIdentity {
     const copy = new SimIdentity(this.#node, this.incarnation);
     copy.#bootNumber = this.#bootNumber;
-    copy.requiredLevel = this.requiredLevel;
+    copy.requiredStoreLevel = this.requiredStoreLevel;
     copy.#peers = new Map(this.#peers);
     return copy;
   }

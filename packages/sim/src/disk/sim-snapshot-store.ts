@@ -163,7 +163,7 @@ export class SimSnapshotFiles {
    * Total size of the snapshot files at `index` and later. Older files are not counted, because the
    * real snapshot store deletes them.
    */
-  static bytesFrom(snapshotFiles: SimSnapshotFiles, index: LogIndex): number {
+  static totalBytesFromIndex(snapshotFiles: SimSnapshotFiles, index: LogIndex): number {
     const files = [...snapshotFiles.#files].filter(({ name }) => name.lastIncludedIndex >= index);
     return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }

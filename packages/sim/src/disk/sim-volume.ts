@@ -82,7 +82,9 @@ export class MemberData {
  * report that as a Raft violation.
  */
 export function forkInvariantChecker(members: readonly MemberData[]): void {
-  const checker = members[0]?.checker.fork(new Map(members.map(({ id, disk }) => [id, disk])));
+  const checker = members[0]?.checker.forkAfterRollback(
+    new Map(members.map(({ id, disk }) => [id, disk])),
+  );
   assert(checker !== undefined, "a lineage without members");
   for (const data of members) [data.checker, data.sharesOriginalChecker] = [checker, false];
 }
@@ -95,7 +97,7 @@ export interface VolumeObserver {
    * Called after each durable write by a node that has no member data yet. The call comes before
    * the node can send a reply.
    */
-  readonly onWritten: () => void;
+  readonly onNonMemberWrite: () => void;
 }
 
 /**
@@ -170,7 +172,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
   isMountedOver = false;
   readonly stage: SimRestoreStaging = new SimRestoreStaging(() => this.#onWritten());
   readonly #observer: VolumeObserver | null;
-  readonly #onWritten = (): void => this.#observer?.onWritten();
+  readonly #onWritten = (): void => this.#observer?.onNonMemberWrite();
 
   constructor(member: MemberData | null, observer: VolumeObserver | null = null) {
     this.member = member;

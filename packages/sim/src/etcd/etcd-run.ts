@@ -50,7 +50,7 @@ export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<v
   const faultPhase = { isOver: false };
   native.run(() => runNativeClient(native, context, faultPhase));
 
-  testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
+  testbed.streams.faults = { ...(plan.streamFaults ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const faults = new ApplicationFaults(testbed, plan, {
     cluster,
     deployments: [],
@@ -150,7 +150,7 @@ async function checkServesWrites(context: EtcdContext, frontEnd: FrontEnd): Prom
   const write = async (): Promise<void> => {
     const reply = { isSuccess: false };
     const send = (): void =>
-      client.probe((error) => {
+      client.probeWrite((error) => {
         if (error === null) reply.isSuccess = true;
         else testbed.after(100, send);
       });

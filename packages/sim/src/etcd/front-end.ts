@@ -25,7 +25,7 @@ export class FrontEnd {
 
   constructor(node: ServingNode) {
     this.node = node;
-    this.#handlers = createHandlers(new Backend(node.assembly.etcdParts()));
+    this.#handlers = createHandlers(new Backend(node.assembly.etcdDependencies()));
   }
 
   connect(client: string): SimConnection {

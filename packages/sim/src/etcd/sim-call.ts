@@ -39,7 +39,7 @@ export class SimConnection extends EndSignal implements ClientConnection {
     super();
     this.node = node;
     this.handlers = handlers;
-    this.account = node.budget.open({ kind: "user", name }, () => this.end());
+    this.account = node.budget.openAccount({ kind: "user", name }, () => this.end());
     this.onEnd(() => this.account.close());
   }
 
@@ -57,7 +57,7 @@ export class SimConnection extends EndSignal implements ClientConnection {
     read();
   }
 
-  noteRead(): void {}
+  noteStoreBytesRead(): void {}
 }
 
 export class SimCall extends EndSignal implements Call {

@@ -91,7 +91,7 @@ export class SimEtcdClient {
    * Tests whether writes work by sending a delete, which even a full store accepts. Calls `done`
    * with the error, or null.
    */
-  probe(done: (error: EtcdError | null) => void): void {
+  probeWrite(done: (error: EtcdError | null) => void): void {
     const key = Buffer.from(`${this.#name}-${++this.#writeCount}`);
     const change = singleStepTxn({ kind: "deleteRange", key, rangeEnd: NO_BYTES, prevKv: false });
     this.#send((call) => call.write(change), false, done);

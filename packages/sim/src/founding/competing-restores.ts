@@ -34,7 +34,7 @@ export class CompetingRestores {
    * Waits for the running `init` commands to end. Any later `init` uses the backup that was
    * restored, or the first backup if none was.
    */
-  async settle(): Promise<void> {
+  async waitForInits(): Promise<void> {
     await this.#site.testbed.runFor(INIT_COMMANDS_WAIT_MS);
     this.#site.chooseBackup = () => this.#backups[Math.max(0, this.#restoredIndex())] ?? null;
   }
@@ -45,7 +45,7 @@ export class CompetingRestores {
    */
   async check(): Promise<void> {
     const site = this.#site;
-    const { found } = await site.request((client) => client.get("saved"));
+    const { found } = await site.requestWithRetries((client) => client.get("saved"));
     const [value, expected] = [
       Buffer.from(found?.value ?? []).toString(),
       BACKUP_NAMES[this.#restoredIndex()],
@@ -55,7 +55,7 @@ export class CompetingRestores {
       "Acknowledged Writes Survive",
       () => `the cluster has "${value}", but its origin is of the backup ${expected}`,
     );
-    const revision = site.leader()?.revision ?? Infinity;
+    const revision = site.leaderStatus()?.revision ?? Infinity;
     requireInvariant(revision > 1e15, "One History", () => `the revision is only ${revision}`);
   }
 

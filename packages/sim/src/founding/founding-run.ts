@@ -26,7 +26,7 @@ export interface FoundingReport {
    * How many hosts ended up as a replacement member. Such a member's node id has the form
    * `NAME.SUFFIX`.
    */
-  readonly replacements: number;
+  readonly replacementMemberCount: number;
   readonly writes: number;
   /** Whether a majority of the disks was lost, and the remaining hosts never elected a leader again. */
   readonly endedWithoutQuorum: boolean;
@@ -59,7 +59,7 @@ export async function simulateFounding(
     faults.start();
     await testbed.runFor(FAULT_PHASE_MS);
     faults.stop();
-    await competingRestores?.settle();
+    await competingRestores?.waitForInits();
     const outcome = await site.initAndWait();
     const hasInitFailed = outcome instanceof InitError;
     requireInvariant(!hasInitFailed || !faults.hasKeptMajority, "Liveness", () =>
@@ -68,13 +68,14 @@ export async function simulateFounding(
     site.keepApprovingJoins();
     if (faults.hasKeptMajority) await site.untilVoters();
     await testbed.runFor(2 * SIM_AUTO_REPLACE_MS);
-    if (site.leader() !== null) await site.checkAcknowledgedWrites();
-    if (site.leader() !== null) await competingRestores?.check();
+    if (site.leaderStatus() !== null) await site.checkAcknowledgedWrites();
+    if (site.leaderStatus() !== null) await competingRestores?.check();
     return {
       digest: testbed.trace.digest(),
       ...faults.wipes,
-      replacements: site.hosts.filter((host) => host.status()?.nodeId.includes(".") === true)
-        .length,
+      replacementMemberCount: site.hosts.filter(
+        (host) => host.status()?.nodeId.includes(".") === true,
+      ).length,
       writes: site.acknowledgedCount,
       endedWithoutQuorum: hasInitFailed,
     };
@@ -147,7 +148,7 @@ class FoundingFaults {
   #runRacingInits(): void {
     const { testbed, hosts } = this.#site;
     const random = this.#random;
-    this.#hasHadLeader ||= this.#site.leader() !== null;
+    this.#hasHadLeader ||= this.#site.leaderStatus() !== null;
     if (this.#hasHadLeader && random.chance(0.7)) return;
     for (let count = random.between(1, 2); count > 0; count--) {
       const { machine, kill } = this.#site.init(6000, random.pick(hosts).address);
@@ -192,7 +193,7 @@ class FoundingFaults {
   }
 
   #wipe(host: SimNode): void {
-    this.#hasHadLeader ||= this.#site.leader() !== null;
+    this.#hasHadLeader ||= this.#site.leaderStatus() !== null;
     this.wipes[this.#hasHadLeader ? "lateWipes" : "earlyWipes"] += 1;
     this.#wipedHosts.add(host);
     host.swapDisk();

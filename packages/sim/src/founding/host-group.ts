@@ -41,7 +41,7 @@ const HOST_DEFAULTS = {
     logBytes: 4096,
     pieceMaxBytes: CHUNK_MAX_BYTES,
     sendBytesPerSecond: Infinity,
-    damageChance: 0,
+    corruptionChance: 0,
   },
 };
 
@@ -91,7 +91,7 @@ export abstract class HostGroup {
       initialCluster: this.#initialCluster,
       autoJoin: {
         findChecker: (plan) => this.#findOrCreateChecker(plan),
-        onWritten: () => this.handleWrite(host),
+        onNonMemberWrite: () => this.handleWrite(host),
       },
       createObserver: () => ({ onStep: (before, after) => this.handleStep(host, before, after) }),
       ...settings,

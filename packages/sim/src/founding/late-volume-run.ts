@@ -49,8 +49,8 @@ export async function simulateLateVolumes(
     faults.start();
     await testbed.runFor(FAULT_PHASE_MS);
     faults.stop();
-    await site.until("the cluster has a leader on its volumes", () => site.leader() !== null);
-    await site.request((client) => client.put("after", "the volumes are back"));
+    await site.until("the cluster has a leader on its volumes", () => site.leaderStatus() !== null);
+    await site.requestWithRetries((client) => client.put("after", "the volumes are back"));
     site.keepApprovingJoins();
     await site.until("every host votes with its volume", () => {
       for (const host of site.hosts) faults.wipeIfReplaced(host);

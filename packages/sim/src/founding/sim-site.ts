@@ -117,7 +117,7 @@ export class SimSite extends HostGroup {
   }
 
   /** The status of the leader with the highest term. */
-  leader(): NodeStatus | null {
+  leaderStatus(): NodeStatus | null {
     const statuses = this.hosts.flatMap((host) => host.status() ?? []);
     const byTermDescending = statuses.toSorted((a, b) => b.currentTerm - a.currentTerm);
     return byTermDescending.find(({ role }) => role === "leader") ?? null;
@@ -128,7 +128,7 @@ export class SimSite extends HostGroup {
    * joint.
    */
   committedMembers(): NodeStatus["members"] | null {
-    const leader = this.leader();
+    const leader = this.leaderStatus();
     if (leader === null || leader.commitIndex < Math.max(1, leader.configurationIndex)) return null;
     const isJoint = leader.members.some(
       (member) => member.role === "leaving" || member.incoming === true,
@@ -154,7 +154,7 @@ export class SimSite extends HostGroup {
   }
 
   /** Retries a client library request until it succeeds. */
-  request<T>(send: (client: SimProgram["client"]) => Promise<T>): Promise<T> {
+  requestWithRetries<T>(send: (client: SimProgram["client"]) => Promise<T>): Promise<T> {
     return this.retryUntilSuccess(this.program, send);
   }
 

@@ -26,7 +26,7 @@ export interface SuccessionReport {
   splitBrainWrites: number;
   recoveries: number;
   /** Times that the old cluster's disks were put back in place of the restored cluster's. */
-  rollbacks: number;
+  diskRollbacks: number;
   /** Old members that stopped on contact with the cluster that replaced theirs. */
   oldMembersStopped: number;
   /** Times that a client switched to a newer cluster. */
@@ -74,7 +74,7 @@ class SuccessionRun extends HostGroup {
   readonly report: SuccessionReport = {
     splitBrainWrites: 0,
     recoveries: 0,
-    rollbacks: 0,
+    diskRollbacks: 0,
     oldMembersStopped: 0,
     clientSwitches: 0,
   };
@@ -161,7 +161,7 @@ class SuccessionRun extends HostGroup {
     oldDisks: readonly (readonly [SimNode, SimVolume])[],
     partitionHealers: (() => void)[],
   ) {
-    this.report.rollbacks += 1;
+    this.report.diskRollbacks += 1;
     const restored = oldDisks.map(([host, volume]) => [host, host.swapDisk(volume)] as const);
     for (const heal of partitionHealers) heal();
     this.startAll();

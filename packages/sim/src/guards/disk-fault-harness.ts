@@ -20,7 +20,7 @@ const SNAPSHOT_SETTINGS = {
   logBytes: SNAPSHOT_LOG_DEFAULT_BYTES,
   pieceMaxBytes: 256 * 1024,
   sendBytesPerSecond: 1e8,
-  damageChance: 0,
+  corruptionChance: 0,
 };
 
 export function deviceOf({ settings }: SimNode): SimDevice {
@@ -133,7 +133,7 @@ export class DiskFaultHarness {
    * Requires that a linearizable read at `node` through etcd's API gets a prompt reply, even if it
    * is an error.
    */
-  async requireReply({ servingNode, id }: SimNode): Promise<void> {
+  async requirePromptEtcdReply({ servingNode, id }: SimNode): Promise<void> {
     assert(servingNode !== null, `${id} is down`);
     const call = new SimCall(new FrontEnd(servingNode).connect("reader"), null);
     const read = call.unary("Range", { key: Buffer.from("probe") });

@@ -83,7 +83,7 @@ const stuckMember: Scenario = async (harness, random) => {
     harness.write("data/", 10 * MIB),
   );
   await harness.testbed.runFor(10_000);
-  await harness.requireReply(stuck);
+  await harness.requirePromptEtcdReply(stuck);
   if (cause === "deleted") return;
   deviceOf(stuck).otherProgramsBytes = 0;
   await harness.requireHealthy();
@@ -141,7 +141,7 @@ const slowSnapshots: Scenario = async (harness, random) => {
     requireInvariant(isBounded, "Bounded Windows", () => "a log outgrows its allowance");
   }
   await harness.requireSuccess("the bulk load", load);
-  for (const node of leaderAndFollowers) await harness.requireReply(node);
+  for (const node of leaderAndFollowers) await harness.requirePromptEtcdReply(node);
 };
 
 const SCENARIO_BY_FAULT: Record<DiskFault, Scenario> = {

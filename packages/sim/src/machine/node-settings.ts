@@ -74,7 +74,7 @@ export interface SnapshotSettings {
   readonly pieceMaxBytes: number;
   readonly sendBytesPerSecond: number;
   /** Probability that a received snapshot is corrupt and must be sent again. */
-  readonly damageChance: number;
+  readonly corruptionChance: number;
 }
 
 /** A node's running process, once it has restored its state. */
@@ -104,7 +104,7 @@ interface NodeTuning {
   /** Mean duration of one event loop iteration. */
   readonly loopIterationMeanUs: () => number;
   /** The directory of a real database; null to use the storage model. */
-  readonly directory: SqliteDirectory | null;
+  readonly sqliteDirectory: SqliteDirectory | null;
 }
 
 /**
@@ -114,13 +114,18 @@ interface NodeTuning {
 export const NODE_DEFAULTS: NodeTuning = {
   raft: { ...RAFT_DEFAULTS, trailingEntries: 50 },
   tickIntervalMs: 10,
-  snapshots: { logBytes: 10_000, pieceMaxBytes: 4000, sendBytesPerSecond: 1e7, damageChance: 0 },
+  snapshots: {
+    logBytes: 10_000,
+    pieceMaxBytes: 4000,
+    sendBytesPerSecond: 1e7,
+    corruptionChance: 0,
+  },
   sessionTtlMs: SESSION_TTL_DEFAULT_MS,
   storeLimits: DEFAULT_STORE_LIMITS,
   clockRate: 1,
   diskSpeed: () => HEALTHY_DISK,
   loopIterationMeanUs: () => 0,
-  directory: null,
+  sqliteDirectory: null,
 };
 
 /**
@@ -150,7 +155,7 @@ export interface NodeSettings extends NodeTuning {
   /** The certificate authority for TLS. By default the cluster uses no certificates. */
   readonly issuer?: Issuer;
   /** The memory budget for clients. Default: the budget of a node without a memory limit. */
-  readonly budgetBytes?: number;
+  readonly memoryBudgetBytes?: number;
   /**
    * Whether the node claims to serve etcd's API, which changes how the store numbers revisions and
    * retains old ones.

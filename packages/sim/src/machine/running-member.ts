@@ -36,7 +36,7 @@ export class RunningMember {
   /** Whether the member has restored its state and is listening. */
   isReady = false;
   /** Membership changes that were requested but not yet processed. */
-  pendingChanges = 0;
+  pendingMembershipChanges = 0;
   readonly #boot: BootContext;
   readonly #fullDiskChecker: FullDiskChecker;
   #core: RaftCore | null = null;
@@ -72,7 +72,9 @@ export class RunningMember {
       this.#checkRestored(lastIncludedIndex);
       this.isReady = true;
       fabric.begin();
-      if (fabric.serving !== null) this.#boot.settings.onServing?.(fabric.serving, stateMachine);
+      if (fabric.servingNode !== null) {
+        this.#boot.settings.onServing?.(fabric.servingNode, stateMachine);
+      }
     });
   }
 
@@ -89,12 +91,12 @@ export class RunningMember {
   /** Runs the checkers, after each turn of the process's event loop. */
   checkAfterTurn(): void {
     const { id, disk, checker } = this.data;
-    checker.turnEnded(id);
+    checker.eventLoopTurnEnded(id);
     this.#checkLease();
     // Check that a leader with a full disk rejects writes. That is the job of the server's request
     // router, which runs only if the network is simulated as byte streams. If the simulation passes
-    // whole messages instead, `fabric.serving` is null, and the check is skipped.
-    if (this.#core === null || this.fabric.serving === null) return;
+    // whole messages instead, `fabric.servingNode` is null, and the check is skipped.
+    if (this.#core === null || this.fabric.servingNode === null) return;
     this.#fullDiskChecker.checkAfterTurn(disk.trouble.isFull, this.#core);
   }
 
@@ -106,14 +108,16 @@ export class RunningMember {
     const view = this.driver.view();
     this.leaseMonitor.check(view);
     const { lastApplied } = this.driver;
-    this.data.checker.leaseHeld(this.data.id, view, { readIndex, lastApplied });
+    this.data.checker.checkLeaseRead(this.data.id, view, { readIndex, lastApplied });
   }
 
   #createStorage(random: SeededRandom): CrashableStorage {
     const { world, settings } = this.#boot;
-    const { directory, diskSpeed } = settings;
+    const { sqliteDirectory, diskSpeed } = settings;
     const createDefaultStorage = (context: SimStorageContext): CrashableStorage =>
-      directory === null ? new SimStorage(context) : new SqliteSimStorage(context, directory);
+      sqliteDirectory === null
+        ? new SimStorage(context)
+        : new SqliteSimStorage(context, sqliteDirectory);
     return (world.componentOverrides.createStorage ?? createDefaultStorage)({
       disk: this.data.disk,
       process: this.process,
@@ -188,7 +192,7 @@ export class RunningMember {
       },
       onApplied: (entry, result) => {
         const { checker } = data;
-        checker.applied(id, entry, result, stateMachine.stateHash());
+        checker.entryApplied(id, entry, result, stateMachine.stateHash());
         if (checker.checksStore) checker.history.store.checkStore(id, entry.index, stateMachine);
       },
       onSnapshotTaken: ({ lastIncludedIndex }) => {
@@ -211,7 +215,7 @@ export class RunningMember {
   #checkRestored(index: number): void {
     if (index === 0) return;
     const { id, checker } = this.data;
-    checker.restored(id, index, this.stateMachine.stateHash());
+    checker.snapshotRestored(id, index, this.stateMachine.stateHash());
     if (checker.checksStore) checker.history.store.checkStore(id, index, this.stateMachine, true);
   }
 
@@ -233,7 +237,7 @@ export class RunningMember {
       },
       onResumed: () => world.coverage.add("snapshotResumes"),
       isSound: (bytes, name) =>
-        matchesSnapshotId(name, bytes) && !random.chance(snapshots.damageChance),
+        matchesSnapshotId(name, bytes) && !random.chance(snapshots.corruptionChance),
     });
   }
 

@@ -63,7 +63,7 @@ export class SimCluster implements SimWorld {
    * Checks the guarantees of client locks. Null if clocks drift or jump in this run, because the
    * guarantees then do not hold.
    */
-  readonly locks: LockLedger | null;
+  readonly lockLedger: LockLedger | null;
   readonly trace: Trace;
   readonly network: SimNetwork;
   /**
@@ -89,19 +89,19 @@ export class SimCluster implements SimWorld {
     this.trace = new Trace(this.scheduler, onEvent);
     this.network = new SimNetwork(this.scheduler, random.fork("network"), this, plan.network);
     this.streams =
-      plan.streams === null
+      plan.streamFaults === null
         ? null
-        : new SimStreams(this.scheduler, random.fork("streams"), this, plan.streams);
+        : new SimStreams(this.scheduler, random.fork("streams"), this, plan.streamFaults);
     this.checker = new ClusterChecker(this.coverage, plan.configuration, plan.raft);
     this.leaseTimeChecker = new LeaseTimeChecker(
       this.coverage,
       () => this.scheduler.nowUs,
       maxClockRate(plan),
     );
-    this.locks = maxClockRate(plan) === 1 ? new LockLedger() : null;
+    this.lockLedger = maxClockRate(plan) === 1 ? new LockLedger() : null;
     this.checker.history.store.model.onLeaseExpired = (lease, term) => {
       this.leaseTimeChecker.checkExpiry(lease, term);
-      this.locks?.leaseEnded(lease.id);
+      this.lockLedger?.leaseEnded(lease.id);
     };
     this.random = random;
     this.componentOverrides = parts;
@@ -111,8 +111,8 @@ export class SimCluster implements SimWorld {
     const hasFiles = plan.usesSqlite && parts.createStorage === undefined;
     this.#sqliteFolder = hasFiles ? makeSimulationFolder() : null;
     if (hasFiles) this.coverage.add("sqliteRuns");
-    if (plan.thinLinks !== null) this.coverage.add("thinRuns");
-    else if (plan.streams !== null) this.coverage.add("streamRuns");
+    if (plan.bandwidthLimits !== null) this.coverage.add("thinRuns");
+    else if (plan.streamFaults !== null) this.coverage.add("streamRuns");
     this.#powerRandom = random.fork("power");
     for (const id of plan.configuration.voters) this.#createNode(id, plan.configuration);
     if (this.nodes.length % 2 === 0) this.coverage.add("evenSizedClusters");
@@ -330,7 +330,7 @@ export class SimCluster implements SimWorld {
       diskSpeed: () => (this.#haveFaultsEnded ? HEALTHY_DISK : plan.disk),
       loopIterationMeanUs: () => (this.#haveFaultsEnded ? 0 : plan.loopIterationMeanUs),
       onSyncStarted: (durationUs) => this.#maybeCrashDuringSync(node, durationUs),
-      directory:
+      sqliteDirectory:
         this.#sqliteFolder === null
           ? null
           : new SqliteDirectory(this.#sqliteFolder, nodeId, configuration),
@@ -390,7 +390,7 @@ export class SimCluster implements SimWorld {
     if (this.#crashRandom.chance(0.15)) {
       const keepsChecksumsValid = this.#crashRandom.chance(0.4);
       const isCorrupted = keepsChecksumsValid
-        ? node.forgeSnapshot()
+        ? node.corruptSnapshotWithValidChecksums()
         : node.corruptSnapshot((sizeBytes) => this.#crashRandom.below(sizeBytes));
       if (isCorrupted) {
         this.coverage.add(keepsChecksumsValid ? "snapshotsForged" : "snapshotsRotten");

@@ -110,7 +110,7 @@ export class SimNode {
    * connections as byte streams, instead of delivering whole messages.
    */
   get servingNode(): ServingNode | null {
-    return this.#runningMember?.fabric.serving ?? null;
+    return this.#runningMember?.fabric.servingNode ?? null;
   }
 
   get isRunning(): boolean {
@@ -160,7 +160,7 @@ export class SimNode {
    * wiped or damaged, because the new configuration may need that server for a quorum.
    */
   get isPausedWithPendingChange(): boolean {
-    return this.isPaused && (this.#runningMember?.pendingChanges ?? 0) > 0;
+    return this.isPaused && (this.#runningMember?.pendingMembershipChanges ?? 0) > 0;
   }
 
   /** Whether the node still has every entry that it acknowledged, and so counts in an election. */
@@ -195,7 +195,7 @@ export class SimNode {
    * Corrupts the stopped node's snapshot but keeps its checksums valid, as a bug or a deliberate
    * edit would. Returns whether the node has a snapshot.
    */
-  forgeSnapshot(): boolean {
+  corruptSnapshotWithValidChecksums(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     const isForged = this.data.snapshots.forge(lastIncludedIndex, lastIncludedTerm);
     this.#isCorrupted ||= isForged;
@@ -204,10 +204,10 @@ export class SimNode {
 
   /** Corrupts one byte of the stopped node's SQLite database. Returns false if it has no database. */
   corruptDatabase(random: SeededRandom): boolean {
-    const { directory } = this.settings;
-    if (directory === null || this.#startCount === 0) return false;
+    const { sqliteDirectory } = this.settings;
+    if (sqliteDirectory === null || this.#startCount === 0) return false;
     this.#world.trace.record("rot", this.id, 0);
-    directory.corrupt(random);
+    sqliteDirectory.corrupt(random);
     this.#isCorrupted = true;
     return true;
   }
@@ -394,10 +394,10 @@ export class SimNode {
   ): void {
     const running = this.#listeningMember;
     if (running === null) return;
-    running.pendingChanges++;
+    running.pendingMembershipChanges++;
     running.process.deliver(() => {
-      running.pendingChanges--;
-      running.data.checker.changeRequested(this.id);
+      running.pendingMembershipChanges--;
+      running.data.checker.memberChangeRequested(this.id);
       running.driver.changeMembers(target, options, answer);
     });
   }
@@ -527,7 +527,7 @@ export class SimNode {
     } catch (error) {
       this.#processContext = null;
       const isRefused = error instanceof StorageError;
-      if (!isRefused || this.settings.directory?.isCorrupted !== true) throw error;
+      if (!isRefused || this.settings.sqliteDirectory?.isCorrupted !== true) throw error;
       this.#world.trace.record("refused", this.host, "its directory is damaged");
       this.#world.streams?.takeHostDown(this.host, true);
       this.#markLost();

@@ -73,7 +73,7 @@ export interface NodeFabric {
    */
   readonly watches: WatchHub | null;
   /** Null if the node has no port. */
-  readonly serving: ServingNode | null;
+  readonly servingNode: ServingNode | null;
   /** Starts listening and participating, once the state is restored. */
   begin(): void;
   /** Reports a lost connection to `peer`, for a fabric that cannot detect this itself. */
@@ -164,7 +164,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
           disk: { logState: () => (directory.isFull() ? "full" : "ok") },
           random: components.random,
           roster: {
-            supportedLevel: () => NEWEST_LEVEL,
+            commonSupportedLevel: () => NEWEST_LEVEL,
             // Without handshakes a leader cannot learn whether peers serve etcd's API, so it
             // reports only its own setting.
             anyServesEtcd: () => servesEtcd === true,
@@ -174,7 +174,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
     driver,
     clusterClock,
     watches,
-    serving: null,
+    servingNode: null,
     begin: () => driver.start(),
     peerDown: (peer, refused) => transport.peerDown(peer, refused),
   };
@@ -249,7 +249,7 @@ export function streamFabric(
     world.streams?.setCertificate(machine, simCertificate(certificateSubject));
   }
   const storeLimits = settings.storeLimits ?? DEFAULT_STORE_LIMITS;
-  const totalBytes = settings.budgetBytes ?? clientBudgetFor(Infinity, storeLimits.maxBytes);
+  const totalBytes = settings.memoryBudgetBytes ?? clientBudgetFor(Infinity, storeLimits.maxBytes);
   const budget = new MemoryBudget({ totalBytes, clock });
   const assembly = new NodeAssembly({
     identity: { ...identity, nodeId, incarnation, pid: bootNumber },
@@ -283,7 +283,7 @@ export function streamFabric(
     ...autoJoinHooks?.options,
   });
   return {
-    serving: { id: nodeId, process, assembly, budget },
+    servingNode: { id: nodeId, process, assembly, budget },
     driver: assembly.driver,
     clusterClock: assembly.clusterClock,
     watches: null,

@@ -22,7 +22,7 @@ export interface NetworkFaults {
    * Delays are rounded up to a multiple of this, so that several messages arrive in one event loop
    * turn. 1 disables rounding.
    */
-  readonly arrivalGridUs: number;
+  readonly delayGranularityUs: number;
 }
 
 /** A healthy network on one machine or rack. */
@@ -35,7 +35,7 @@ export const HEALTHY_NETWORK: NetworkFaults = {
   delayMeanUs: 150,
   longDelayChance: 0,
   longDelayMaxUs: 1,
-  arrivalGridUs: 1,
+  delayGranularityUs: 1,
 };
 
 type Receive = (from: NodeId, frame: Uint8Array) => void;
@@ -140,7 +140,7 @@ export class SimNetwork {
     const delayUs = this.#random.chance(faults.longDelayChance)
       ? this.#random.below(faults.longDelayMaxUs)
       : faults.delayMinUs + this.#random.exponential(faults.delayMeanUs);
-    return Math.ceil(delayUs / faults.arrivalGridUs) * faults.arrivalGridUs;
+    return Math.ceil(delayUs / faults.delayGranularityUs) * faults.delayGranularityUs;
   }
 
   #arrive(link: Link, frame: Uint8Array): void {

@@ -314,7 +314,7 @@ export class SimStreams implements SocketNetwork {
   }
 
   pickChunkSize(count: number): number {
-    if (count === 1 || !this.#random.chance(this.faults.oddReadChance)) return count;
+    if (count === 1 || !this.#random.chance(this.faults.tinyReadChance)) return count;
     if (this.#random.chance(0.5)) {
       this.#coverage.add("oneByteReads");
       return 1;
@@ -417,7 +417,7 @@ export class SimStreams implements SocketNetwork {
   /** Resumes a connection after a partition. */
   #resume(socket: SimSocket, pipe: Pipe): void {
     if (pipe.isBlackholed) return;
-    if (this.#random.chance(this.faults.resetAfterCutChance)) {
+    if (this.#random.chance(this.faults.resetAfterPartitionChance)) {
       this.#coverage.add("streamsResetAfterCut");
       this.#resetBothEnds(socket);
       return;
@@ -466,9 +466,9 @@ export class SimStreams implements SocketNetwork {
   }
 
   #latencyUs(): number {
-    const { latencyMinUs, latencyMeanUs, arrivalGridUs } = this.faults;
+    const { latencyMinUs, latencyMeanUs, latencyGranularityUs } = this.faults;
     const latencyUs = latencyMinUs + this.#random.exponential(latencyMeanUs);
-    return Math.ceil(latencyUs / arrivalGridUs) * arrivalGridUs;
+    return Math.ceil(latencyUs / latencyGranularityUs) * latencyGranularityUs;
   }
 
   /**

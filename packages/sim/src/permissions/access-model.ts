@@ -32,7 +32,7 @@ function contains({ from, to }: KeySpan, key: string): boolean {
 interface AccessState {
   isEnabled: boolean;
   /** How many times a user of each name has been created. */
-  creationCounts: Record<string, number>;
+  userCreationCounts: Record<string, number>;
   users: string[];
   roleGrants: { user: string; role: string }[];
   permissions: (KeySpan & { role: string; type: PermissionType })[];
@@ -50,7 +50,7 @@ export class AccessModel {
   constructor(
     state: AccessState = {
       isEnabled: false,
-      creationCounts: {},
+      userCreationCounts: {},
       users: [],
       roleGrants: [],
       permissions: [],
@@ -78,7 +78,7 @@ export class AccessModel {
    */
   identify(principal: Principal | null): string | null {
     if (principal?.kind !== "user") return principal?.kind ?? null;
-    const { users, creationCounts, certificates, revokedCertificates } = this.#state;
+    const { users, userCreationCounts, certificates, revokedCertificates } = this.#state;
     const { name, credential } = principal;
     if (!users.includes(name) || credential.kind === "password") return null;
     const matchesCredential = (one: AccessState["revokedCertificates"][number]): boolean =>
@@ -87,7 +87,7 @@ export class AccessModel {
       credential.kind === "certificate"
         ? certificates.some(matchesCredential)
         : !revokedCertificates.some(matchesCredential);
-    return isValid ? `${name} ${creationCounts[name]}` : null;
+    return isValid ? `${name} ${userCreationCounts[name]}` : null;
   }
 
   allows(principal: Principal | null, { reads, writes, role }: RequiredAccess): boolean {
@@ -120,7 +120,7 @@ function applyChange(state: AccessState, change: AccessChange): void {
   switch (change.kind) {
     case "addUser":
       state.users.push(change.user);
-      state.creationCounts[change.user] = (state.creationCounts[change.user] ?? 0) + 1;
+      state.userCreationCounts[change.user] = (state.userCreationCounts[change.user] ?? 0) + 1;
       break;
     case "deleteUser":
       state.users = state.users.filter((name) => name !== change.user);

@@ -44,7 +44,7 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
     "authentication is not enabled",
   );
 
-  testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
+  testbed.streams.faults = { ...(plan.streamFaults ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const { programs, admin } = clients;
   const faults = new ApplicationFaults(testbed, plan, { cluster, deployments: [], programs });
   await testbed.runFor(FAULT_PHASE_MS);

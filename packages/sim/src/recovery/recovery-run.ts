@@ -20,18 +20,18 @@ export interface RecoveryReport {
   /** Recoveries in which the survivors' logs differed. */
   readonly unequalLogs: number;
   /** Crashes that were timed to come just after a durable write. */
-  readonly aimedCrashes: number;
+  readonly crashesAfterWrite: number;
   /** `quorate recover` commands that were killed while they applied their plan. */
   readonly killedCommands: number;
   /** How many nodes returned to the original cluster because a recovery was cancelled. */
-  readonly cancelled: number;
+  readonly nodesReturnedByCancel: number;
   /** The number of keys that were checked to be present at the end. */
-  readonly keys: number;
+  readonly checkedKeyCount: number;
   /**
    * Whether the lost members returned in time, so that the original cluster continued without a
    * recovery.
    */
-  readonly isOldLineage: boolean;
+  readonly hasOriginalClusterSurvived: boolean;
 }
 
 /**
@@ -65,7 +65,7 @@ export async function simulateRecovery(
     const leader = await finishRecovery(hostGroup);
     const keys = [...checks.expectedKeys(originOf(leader))];
     await hostGroup.requireKeys(hostGroup.createProgram([leader]), keys);
-    const isOldLineage = !checks.isRecovered(originOf(leader));
+    const hasOriginalClusterSurvived = !checks.isRecovered(originOf(leader));
     await replaceStaleHosts(hostGroup, leader);
     const { keptTails, unequalLogs } = checks;
     return {
@@ -73,8 +73,8 @@ export async function simulateRecovery(
       keptTails,
       unequalLogs,
       ...faults.counts,
-      keys: keys.length,
-      isOldLineage,
+      checkedKeyCount: keys.length,
+      hasOriginalClusterSurvived,
     };
   });
 }
@@ -114,7 +114,7 @@ async function loseMajority(
  * steps.
  */
 class RecoveryFaults {
-  readonly counts = { aimedCrashes: 0, killedCommands: 0, cancelled: 0 };
+  readonly counts = { crashesAfterWrite: 0, killedCommands: 0, nodesReturnedByCancel: 0 };
   readonly #hostGroup: RecoveryHostGroup;
   readonly #survivors: readonly SimNode[];
   readonly #random: SeededRandom;
@@ -139,7 +139,7 @@ class RecoveryFaults {
       writesUntilLostMembersRestart -= 1;
       if (writesUntilLostMembersRestart === 0) this.#phase.after(0, () => hostGroup.startAll());
       if (!this.#phase.isActive || !random.chance(crashChance)) return;
-      this.counts.aimedCrashes += 1;
+      this.counts.crashesAfterWrite += 1;
       const target = random.chance(0.7) ? host : random.pick(survivors);
       this.#phase.after(random.pick([0, 0, random.below(30)]), () => this.#crash(target));
     };
@@ -162,7 +162,7 @@ class RecoveryFaults {
     const [hostGroup, random] = [this.#hostGroup, this.#random];
     if (random.chance(0.25)) {
       const cancel = hostGroup.launchCommand(async (target) => {
-        this.counts.cancelled += (await cancelRecovery(target)).length;
+        this.counts.nodesReturnedByCancel += (await cancelRecovery(target)).length;
       });
       this.#killCallbacks.push(cancel.kill);
       return;

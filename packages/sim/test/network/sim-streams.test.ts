@@ -85,7 +85,7 @@ class Pair {
 const TEXT = Buffer.from("a frame of some length, which goes as it may".repeat(20));
 
 test("SimStreams: bytes arrive once and in order, even when split into tiny reads", () => {
-  const pair = new Pair({ oddReadChance: 0.9, segmentMaxBytes: 7, windowBytes: 100 });
+  const pair = new Pair({ tinyReadChance: 0.9, segmentMaxBytes: 7, windowBytes: 100 });
   const stream = pair.dial();
   stream.write(TEXT.subarray(0, 100));
   stream.write(TEXT.subarray(100));

@@ -53,8 +53,8 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
 test("seeded bug: the simulator catches a node that installs a partly written snapshot without verification (§7)", async () => {
   const failure = await firstFailure(
     { createSnapshots: (options) => new SimSnapshotStore({ ...options, isSound: () => true }) },
-    ({ faults, snapshots, streams, membershipChangeGapMeanUs }) =>
-      streams === null &&
+    ({ faults, snapshots, streamFaults, membershipChangeGapMeanUs }) =>
+      streamFaults === null &&
       faults.has("tornWrite") &&
       (faults.has("crash") || faults.has("powerCut")) &&
       snapshots.pieceMaxBytes <= 300 &&

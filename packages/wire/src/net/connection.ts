@@ -106,7 +106,7 @@ export class Connection {
     socket.bodyMaxBytes = FRAME_BODY_MAX_BYTES;
     socket.handlers = {
       onBody: (body) => this.#receive(body),
-      onViolation: (error) => this.reject(error),
+      onProtocolViolation: (error) => this.reject(error),
       onBatchEnd: () => this.#onBatchEnd(),
       onDrain: () => this.#onDrain(),
       onClose: (error) => this.#onClose(error),
@@ -122,8 +122,8 @@ export class Connection {
         ? null
         : new KeepAlive(settings.keepAlive, settings.stack, {
             ping: () => this.#ping(),
-            isBlocked: () => socket.isFull || this.backlogBytes > 0,
-            onOverdue: () => this.#onKeepAliveOverdue(settings.keepAlive?.silenceMs ?? 0),
+            isWriteBlocked: () => socket.isFull || this.backlogBytes > 0,
+            onUnresponsive: () => this.#onKeepAliveOverdue(settings.keepAlive?.silenceMs ?? 0),
           });
   }
 
@@ -149,7 +149,7 @@ export class Connection {
    * control.
    */
   get inboundBytes(): number {
-    return this.#socket.inboundBytes;
+    return this.#socket.undeliveredInboundBytes;
   }
 
   /** Whether admission control has paused reading. */
@@ -168,7 +168,7 @@ export class Connection {
 
   /** Whether bulk data is known to be in flight to the other side. */
   get isDelivering(): boolean {
-    return this.isOpen && this.#pacer?.isDelivering === true;
+    return this.isOpen && this.#pacer?.hasPendingBulkData === true;
   }
 
   get bulkProgress(): BulkProgress {
@@ -201,7 +201,7 @@ export class Connection {
 
   /** Drops the messages that are wholly or partly in the backlog. */
   discardBacklog(): void {
-    this.#pacer?.discard();
+    this.#pacer?.discardBacklog();
   }
 
   /**
@@ -239,7 +239,7 @@ export class Connection {
     ) {
       return;
     }
-    this.#pacer?.setSuspended(true);
+    this.#pacer?.setBypassed(true);
     this.#applyPause();
     this.#settings.stack.soon(() => this.#notifyIfDrained());
   }
@@ -262,7 +262,7 @@ export class Connection {
     const hadBacklog = this.backlogBytes > 0;
     if (this.isPaused) this.#socket.pause();
     else if (this.#handlers !== null) this.#socket.resume();
-    this.#pacer?.setSuspended(isPaused);
+    this.#pacer?.setBypassed(isPaused);
     if (hadBacklog && isPaused) this.#settings.stack.soon(() => this.#notifyIfDrained());
   }
 
@@ -333,7 +333,7 @@ export class Connection {
 
   /** Writes the queued messages, then closes. `onClose(null)` follows within a second. */
   close(): void {
-    this.#pacer?.setSuspended(true);
+    this.#pacer?.setBypassed(true);
     this.#socket.end(null);
   }
 
@@ -352,7 +352,7 @@ export class Connection {
 
   /**
    * Closes because the other side violated the protocol; see
-   * {@link ConnectionHandlers.onViolation}.
+   * {@link ConnectionHandlers.onProtocolViolation}.
    */
   reject(error: ConnectionError): void {
     const reason = this.#handlers?.onViolation?.(error);
@@ -360,7 +360,7 @@ export class Connection {
       this.#socket.destroy(error);
       return;
     }
-    this.#pacer?.setSuspended(true);
+    this.#pacer?.setBypassed(true);
     this.send(reason);
     this.#socket.end(error);
   }
@@ -378,7 +378,7 @@ export class Connection {
     }
     const earlyBodies = this.#earlyBodies;
     this.#earlyBodies = [];
-    if (earlyBodies.length > 0) this.#socket.redeliver(earlyBodies);
+    if (earlyBodies.length > 0) this.#socket.deliverBufferedBodies(earlyBodies);
     if (this.#closedBeforeStart !== null) handlers.onClose(this.#closedBeforeStart.error);
     this.#applyPause();
   }
@@ -483,7 +483,7 @@ export class Connection {
   #onBatchEnd(): void {
     if (!this.#injectedLoss.receiving) this.#keepAlive?.dataReceived();
     // Without fragments, a partial frame is the only evidence of progress.
-    if (this.#pacer === null && this.#socket.isWithinFrame) this.#recordBulkProgress(0);
+    if (this.#pacer === null && this.#socket.hasPartialInboundFrame) this.#recordBulkProgress(0);
     if (this.hasWaitingFrames) this.#socket.pause();
     this.#handlers?.onBatchEnd();
   }

@@ -191,7 +191,7 @@ function handshake(
         timer.cancel();
         callbacks.resolve(createConnectionAndStartSoon(framed, remoteHello, options));
       },
-      onViolation: (error) => framed.destroy(error),
+      onProtocolViolation: (error) => framed.destroy(error),
       onBatchEnd: () => undefined,
       onDrain: () => undefined,
       onClose: (error) => {

@@ -42,13 +42,13 @@ const LINGER_MS = 1000;
 
 /**
  * Callbacks of a {@link FramedSocket}. They run on socket events. The only methods that call them
- * before returning are `redeliver` and `resumeFrames`.
+ * before returning are `deliverBufferedBodies` and `resumeFrames`.
  */
 export interface FramedSocketHandlers {
   /** Receives a frame's body. Throwing a DecodeError signals a protocol violation. */
   onBody(body: Uint8Array): void;
   /** The other side sent an invalid frame or message. Reading stops. */
-  onViolation(error: ConnectionError): void;
+  onProtocolViolation(error: ConnectionError): void;
   /** All bodies from one read have been delivered. */
   onBatchEnd(): void;
   /** The socket's buffer has drained. It may have filled up again since. */
@@ -146,12 +146,12 @@ export class FramedSocket {
   }
 
   /** Whether a frame has partly arrived. */
-  get isWithinFrame(): boolean {
+  get hasPartialInboundFrame(): boolean {
     return this.#decoder.isWithinBody;
   }
 
   /** Bytes of input that {@link admissionReader} has not delivered yet. */
-  get inboundBytes(): number {
+  get undeliveredInboundBytes(): number {
     return (this.admissionReader?.heldBytes ?? 0) + (this.#socket.readableLength ?? 0);
   }
 
@@ -299,7 +299,7 @@ export class FramedSocket {
   }
 
   /** Delivers buffered bodies as if they had just arrived. */
-  redeliver(bodies: readonly Uint8Array[]): void {
+  deliverBufferedBodies(bodies: readonly Uint8Array[]): void {
     this.#deliver(() => {
       for (const body of bodies) this.#deliverBody(body);
     });
@@ -337,7 +337,7 @@ export class FramedSocket {
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof DecodeError)) throw error;
       const message = `protocol violation: ${error.message}`;
-      this.handlers.onViolation(
+      this.handlers.onProtocolViolation(
         new ConnectionError("protocol", this.address, { message, cause: error }),
       );
     }

@@ -45,7 +45,7 @@ export class Handshake {
       stack: options.stack,
       handlers: {
         onBody: (body) => this.#receive(body),
-        onViolation: (error) => this.#sendRefusalAndClose(HELLO_EXPECTED, error),
+        onProtocolViolation: (error) => this.#sendRefusalAndClose(HELLO_EXPECTED, error),
         onBatchEnd: () => undefined,
         onDrain: () => undefined,
         onClose: (error) => this.#onClosed(error),

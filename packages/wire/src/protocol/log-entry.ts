@@ -159,10 +159,9 @@ const UNCHECKED_CONFIGURATION = t.tuple(
     /**
      * The members that joined automatically and need no further approval. Absent if there are none.
      * The id of such a member is its node name plus a suffix. The first member with a given name is
-     * listed at once. A later member that replaces it is "provisional": it is not listed until an
-     * operator approves it by naming its id in a membership change.
-     * An older release drops this list. That is safe: the replacements only become provisional
-     * again.
+     * listed at once. A replacement for that member is "provisional", and is not listed until
+     * approved. An operator approves the replacement by naming its id in a membership change. An
+     * older release drops this list. That is safe: the replacements only become provisional again.
      */
     confirmed: omittedIfEmpty(SORTED_NODE_IDS),
   },

@@ -14,8 +14,8 @@ class KeepAliveFixture {
     { ...this.time.stack, soon: (fn) => this.time.stack.after(0, fn) },
     {
       ping: () => (this.pingCount += 1),
-      isBlocked: () => this.isBlocked,
-      onOverdue: () => (this.overdueCount += 1),
+      isWriteBlocked: () => this.isBlocked,
+      onUnresponsive: () => (this.overdueCount += 1),
     },
   );
 

@@ -15,7 +15,7 @@ export function looseSocket(stack: NetworkStack): { socket: FramedSocket; stream
       stack,
       handlers: {
         onBody: ignore,
-        onViolation: ignore,
+        onProtocolViolation: ignore,
         onBatchEnd: ignore,
         onDrain: ignore,
         onClose: ignore,

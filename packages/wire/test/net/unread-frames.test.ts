@@ -26,7 +26,7 @@ function stalledSocket() {
       stack: new ManualTime().stack,
       handlers: {
         onBody: ignore,
-        onViolation: ignore,
+        onProtocolViolation: ignore,
         onBatchEnd: ignore,
         onDrain: ignore,
         onClose: ignore,
@@ -82,7 +82,7 @@ test("Pacer: small frames in the backlog are copied, so they do not retain their
   for (const frame of frames) pacer.write(frame, 0, frame.length);
   for (const frame of frames) frame.fill(0xff);
 
-  pacer.setSuspended(true);
+  pacer.setBypassed(true);
 
   assert.ok(Buffer.concat(sent).subarray(-expected.length).equals(expected));
 });

@@ -73,7 +73,7 @@ export async function writeLineage(
             stop,
           ),
         );
-        if ("otherHistory" in resumption) return resumption.otherHistory;
+        if ("otherLineageReply" in resumption) return resumption.otherLineageReply;
         const claimedLineage = {
           firstReply: resumption.reply,
           name,
@@ -120,8 +120,8 @@ async function archiveClaimedLineage(
   const identity = { clusterId, history: name, replaces };
   const dependencies = { folder, identity, claim, logReader, fullBackups, firstReply, head };
   const runRetention = async (signal: AbortSignal): Promise<never> => {
-    // Verifying thousands of segments takes minutes, so it runs in the background. The archive may
-    // be reported as current meanwhile.
+    // Verifying thousands of segments takes minutes, so it runs in the background. The archiver
+    // does not wait for it before it reports the archive as up to date.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
       fullBackups.recheck((segment) => isIntact(ports, segment, signal)),
     );
@@ -133,8 +133,8 @@ async function archiveClaimedLineage(
         await requireNewestFork(ports, claimedLineage);
         await fullBackups.recheck();
         const newestBackup = fullBackups.baseBackup;
-        const { writerState } = claim;
-        const retentionContext = { folder, verify, writerState, timeMs: logReader.timeMs };
+        const { clusterTimeMs } = logReader;
+        const retentionContext = { folder, verify, writerState: claim.writerState, clusterTimeMs };
         // Without a usable full backup, delete only this lineage's expired data, which makes room
         // for a new backup. Older lineages are kept until the new backup is stored.
         if (newestBackup === null) await deleteExpiredParts(ports, retentionContext, signal);
@@ -142,8 +142,8 @@ async function archiveClaimedLineage(
       });
     }
   };
-  const previousIndex = Math.max(listing.lastSegment?.index ?? 0, head?.previousIndex ?? 0);
-  const writer = new SegmentWriter(ports, { ...dependencies, previousIndex });
+  const lastArchivedIndex = Math.max(listing.lastSegment?.index ?? 0, head?.previousIndex ?? 0);
+  const writer = new SegmentWriter(ports, { ...dependencies, lastArchivedIndex });
   const writerFailure = new AbortController();
   const tasks = [
     runRetention,

@@ -65,7 +65,7 @@ export class LogReader {
    */
   readonly pendingBatches: Batch[] = [];
   /** The cluster's wall clock in the latest reply. */
-  timeMs: number;
+  clusterTimeMs: number;
   readonly #ports: ArchiverPorts;
   readonly #firstReply: ReadEntriesReply;
   readonly #onGap: (index: number) => void;
@@ -94,7 +94,7 @@ export class LogReader {
     this.#ports = ports;
     this.#firstReply = firstReply;
     this.#onGap = onGap;
-    this.timeMs = firstReply.timeMs;
+    this.clusterTimeMs = firstReply.timeMs;
     this.#position = from.position;
     this.#followsGap = from.followsGap;
   }
@@ -136,7 +136,7 @@ export class LogReader {
       this.#onGap(index);
     }
     const isSameRevision = applied.revision === this.#position.revision;
-    this.timeMs = timeMs;
+    this.clusterTimeMs = timeMs;
     this.#position = { ...applied, index, term };
     const isCaughtUp = index === applied.index;
     if (this.pendingBatches.at(-1)?.entries.length === 0) this.pendingBatches.pop();

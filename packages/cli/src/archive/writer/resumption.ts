@@ -34,7 +34,7 @@ export interface Resumption {
 /**
  * Finds where to continue archiving. It tries the end of the last log segment first, and then the
  * latest full backup if that is newer. `lastSeenPosition` is the last cluster position that the
- * previous archiver recorded. Returns `otherHistory` if the cluster was restored or recovered, or
+ * previous archiver recorded. Returns `otherLineageReply` if the cluster was restored or recovered, or
  * its log has diverged from the archive.
  */
 export async function findResumption(
@@ -45,7 +45,7 @@ export async function findResumption(
     lastSeenPosition: LineagePosition | null;
   },
   signal: AbortSignal,
-): Promise<Resumption | { readonly otherHistory: ReadEntriesReply }> {
+): Promise<Resumption | { readonly otherLineageReply: ReadEntriesReply }> {
   const { firstReply, folder, lastSeenPosition } = context;
   const listing = await listLineage(target, folder);
   const head = await readHeader(target, headName(folder));
@@ -79,7 +79,7 @@ export async function findResumption(
   }
   return isSameLineage(reply, firstReply)
     ? { reply, listing, head, resumeFrom: null }
-    : { otherHistory: reply };
+    : { otherLineageReply: reply };
 }
 
 /**

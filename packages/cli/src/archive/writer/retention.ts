@@ -62,7 +62,7 @@ export interface RetainedLineage extends RetentionContext {
   /** The lineage's newest full backup. */
   readonly newestBackup: ArchivePart;
   /** The cluster's wall clock. */
-  readonly timeMs: number;
+  readonly clusterTimeMs: number;
 }
 
 /**
@@ -129,7 +129,7 @@ async function deleteLineageIfExpired(
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;
-  const cutoffMs = successor.timeMs - retentionMs;
+  const cutoffMs = successor.clusterTimeMs - retentionMs;
   const headAndBackups = [
     await readHeader(target, headName(folder)),
     ...(await listFulls(target, folder)),

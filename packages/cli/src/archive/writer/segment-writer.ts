@@ -48,7 +48,7 @@ export interface SegmentWriterContext {
    * The last log index in the segments written by earlier archivers, including segments that were
    * lost; 0 if there are none.
    */
-  readonly previousIndex: LogIndex;
+  readonly lastArchivedIndex: LogIndex;
 }
 
 /**
@@ -81,7 +81,7 @@ export class SegmentWriter {
     this.#context = context;
     const { timeMs = 0, isLeaderTime = false } = context.head ?? {};
     this.#caughtUpClusterTime = { timeMs, isLeaderTime };
-    this.#previousIndex = context.previousIndex;
+    this.#previousIndex = context.lastArchivedIndex;
   }
 
   /**

@@ -1,6 +1,7 @@
 /**
- * How often an archiver renews its claim, which is an advisory lock on one archive folder. (A
- * cluster gets a new folder after each restore or recovery.)
+ * A claim is an advisory lock on one archive folder. A cluster gets a new folder after each restore
+ * or recovery.
+ *
  * To take the claim, an archiver creates the object `writer/N` in the folder, where N is the next
  * generation number. The highest generation holds the claim, and its archiver rewrites the object
  * as a heartbeat.
@@ -13,6 +14,7 @@ import { type ArchiveTarget, getIfExists, isTargetFailure } from "../target.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts, WriterProcess } from "./archiver-ports.ts";
 
+/** How often an archiver renews its claim. */
 export const HEARTBEAT_MS = 5000;
 /** A claim that is unchanged for this long is taken over. */
 const TAKEOVER_AFTER_MS = 15_000;
@@ -21,10 +23,10 @@ const POLL_MS = 1000;
 /** The state that an archiver saves in its claim, for the next archiver to continue from. */
 export interface WriterState {
   /**
-   * The latest log position that the archiver has seen in the cluster. It includes the epoch: a
-   * random id for one leader's term. No archived data comes from a later epoch. The next archiver
-   * sends this position to the cluster. If the cluster does not know the epoch, its history has
-   * diverged from the archive.
+   * The latest log position that the archiver has seen in the cluster. It includes the epoch, which
+   * identifies one leader's term by a sequence number and a random id. No archived data comes from
+   * a later epoch. The next archiver sends this position to the cluster. If the cluster does not
+   * know the epoch, its history has diverged from the archive.
    */
   seen: LineagePosition | null;
   /**

@@ -58,7 +58,9 @@ export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boo
     .filter((node) => ids.includes(node.id))
     .every((node) => {
       const unapplied = (node.commitIndex ?? 0) - (statusOf(node)?.lastApplied ?? 0);
-      return isFollowing(node, leader) && node.behind === 0 && unapplied <= NORMAL_LAG_MAX_ENTRIES;
+      return (
+        isFollowing(node, leader) && node.commitLag === 0 && unapplied <= NORMAL_LAG_MAX_ENTRIES
+      );
     });
 }
 
@@ -102,7 +104,7 @@ export function progressFingerprint({ nodes, leader }: ClusterReport): string {
     const peer = peers.find(({ id }) => id === node.id);
     return [
       node.id,
-      node.starting?.moves ?? null,
+      node.startProgress?.moves ?? null,
       node.lastLogIndex,
       node.commitIndex,
       statusOf(node)?.lastApplied ?? null,

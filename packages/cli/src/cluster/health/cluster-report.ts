@@ -26,7 +26,7 @@ const EMPTY_STATUS_FIELDS = {
   term: null,
   commitIndex: null,
   lastLogIndex: null,
-  behind: null,
+  commitLag: null,
   snapshotIndex: null,
   leaderId: null,
 } as const;
@@ -37,7 +37,7 @@ interface ClusterFacts {
   readonly highestCommit: LogIndex;
   readonly cuts: readonly LinkCut[];
   /** Nodes on a side of a partition that is too small to commit. */
-  readonly minority: ReadonlySet<NodeId>;
+  readonly minorityNodeIds: ReadonlySet<NodeId>;
   readonly lagging: readonly NodeId[];
 }
 
@@ -62,7 +62,7 @@ function reportNode(node: NodeObservation, facts: ClusterFacts): NodeReport {
     term: status.currentTerm,
     commitIndex: status.commitIndex,
     lastLogIndex: status.lastLogIndex,
-    behind: highestCommit - status.commitIndex,
+    commitLag: highestCommit - status.commitIndex,
     snapshotIndex: status.snapshotIndex,
     leaderId: status.leaderId,
   };
@@ -80,10 +80,10 @@ const OVERRIDDEN_BY_MINORITY: ReadonlySet<NodeHealth> = new Set([
 
 function healthInCluster(
   node: NodeObservation,
-  { leader, minority, lagging }: ClusterFacts,
+  { leader, minorityNodeIds, lagging }: ClusterFacts,
 ): NodeHealth {
   const health = healthOf(node, leader);
-  if (minority.has(node.id) && OVERRIDDEN_BY_MINORITY.has(health)) return "minority";
+  if (minorityNodeIds.has(node.id) && OVERRIDDEN_BY_MINORITY.has(health)) return "minority";
   return health === "ok" && lagging.includes(node.id) ? "lagging" : health;
 }
 
@@ -106,13 +106,18 @@ function countVoters(
   statuses: readonly NodeStatus[],
   cuts: readonly LinkCut[],
 ) {
-  const size = ids.size;
+  const voterCount = ids.size;
   const upIds = statuses.map(({ nodeId }) => nodeId).filter((id) => ids.has(id));
-  const quorum = Math.floor(size / 2) + 1;
+  const quorum = Math.floor(voterCount / 2) + 1;
   const sides = partitionSides(upIds, cuts);
   const largestSideSize = sides[0]?.length ?? 0;
   const minoritySides = cuts.length === 0 ? [] : sides.filter((side) => side.length < quorum);
-  const counts = { size, up: upIds.length, quorum, votersOnLargestSide: largestSideSize };
+  const counts = {
+    voterCount,
+    upVoterCount: upIds.length,
+    quorum,
+    votersOnLargestSide: largestSideSize,
+  };
   return { counts, minority: new Set(minoritySides.flat()) };
 }
 
@@ -156,13 +161,13 @@ export function reportCluster(
   const leader = withHighestTerm(leaders.filter(({ nodeId }) => !minority.has(nodeId)));
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
   const lagging = knownLagging ?? laggingVoters(leader);
-  const facts = { leader, highestCommit, cuts, minority, lagging };
+  const facts = { leader, highestCommit, cuts, minorityNodeIds: minority, lagging };
   const nodeReports = identifiedNodes.map((node) =>
     markIfDroppedByRecovery(reportNode(node, facts), leader),
   );
   // If nodes of several clusters replied, an address is wrong. A member that appears lost or
   // rejected may then be healthy, so advise neither recovery nor replacement.
-  const hasSeveralClusters = mixedClusterInfo.mixedClusters !== undefined;
+  const hasSeveralClusters = mixedClusterInfo.mixedClustersWarning !== undefined;
   const hasLostQuorum =
     !hasSeveralClusters && leader === null && isQuorumLost(voterSets, nodeReports);
   const adjustedNodes = nodeReports.map((node) => ({
@@ -185,7 +190,7 @@ export function reportCluster(
     highestTerm: highestTermStatus?.currentTerm ?? null,
     ...counts,
     ...mixedClusterInfo,
-    lossesSafe: tolerableFailures(voterSets, working, [...cuts, ...brokenLinks]),
+    failureTolerance: tolerableFailures(voterSets, working, [...cuts, ...brokenLinks]),
     isQuorumLost: hasLostQuorum,
     lagging,
     brokenLinks,

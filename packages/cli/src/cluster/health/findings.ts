@@ -154,14 +154,14 @@ function memberNodes({ members, nodes }: UnassessedReport): readonly NodeReport[
   return members.length === 0 ? nodes : nodes.filter(({ id }) => ids.has(id));
 }
 
-function wrongCluster({ mixedClusters: text }: UnassessedReport): Finding {
+function wrongCluster({ mixedClustersWarning: text }: UnassessedReport): Finding {
   if (text === undefined) return {};
   const remedy = "correct the endpoints, or the member's address that leads to the other cluster";
   return { reasons: [text], cause: { code: "mixedClusters", text, remedy } };
 }
 
 function runningFormerMembers({ nodes }: UnassessedReport): Finding[] {
-  const former = nodes.filter(({ replaced }) => replaced === "running");
+  const former = nodes.filter(({ supersededProcessState }) => supersededProcessState === "running");
   if (former.length === 0) return [];
   const state = "still running with data from before a restore or recovery";
   return [
@@ -175,7 +175,7 @@ function runningFormerMembers({ nodes }: UnassessedReport): Finding[] {
 
 function missingNodes(
   candidateNodes: readonly NodeReport[],
-  { members, up, size, quorum }: UnassessedReport,
+  { members, upVoterCount, voterCount, quorum }: UnassessedReport,
 ): Finding[] {
   const nodes = candidateNodes.filter((node) => statusOf(node) === null);
   if (nodes.length === 0) return [];
@@ -190,15 +190,17 @@ function missingNodes(
     oldVoters === undefined
       ? ""
       : `. A membership change is in progress, so a majority of ${oldVoters.join(" ")} is also needed`;
-  const text = `${describeMissing(nodes)}: ${up} of ${size} voters are reachable, and a majority is ${quorum}${oldVotersHint}`;
+  const text = `${describeMissing(nodes)}: ${upVoterCount} of ${voterCount} voters are reachable, and a majority is ${quorum}${oldVotersHint}`;
   const remedy =
     commands.length > 0
       ? commands.join(" && ")
       : `${replayHint}restart each missing node with its data, or restore the network path to it; ` +
         "if one does not start, run this on its machine: quorate data verify DIR";
-  const currentMembers = nodes.filter(({ replaced }) => replaced !== "running");
+  const currentMembers = nodes.filter(
+    ({ supersededProcessState }) => supersededProcessState !== "running",
+  );
   const failedToStart = nodes.filter(
-    (node) => node.health === "down" && node.failedOn !== undefined,
+    (node) => node.health === "down" && node.failedStartDataDirectory !== undefined,
   );
   return [
     {
@@ -328,13 +330,13 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport
  */
 function wrongAddresses(
   nodes: readonly NodeReport[],
-  { leader, mixedClusters }: UnassessedReport,
+  { leader, mixedClustersWarning }: UnassessedReport,
 ): string[] {
   const peers = leaderStatus({ leader })?.peers ?? [];
   return peers.flatMap(({ id, refusal }) => {
     const isMissing = nodes.some((node) => node.id === id && statusOf(node) === null);
     if (refusal === null || !isMissing) return [];
-    const why = mixedClusters === undefined ? refusal : withoutRemedy(refusal);
+    const why = mixedClustersWarning === undefined ? refusal : withoutRemedy(refusal);
     return [`${leader?.id} cannot reach ${id}: ${why}`];
   });
 }
@@ -450,7 +452,7 @@ function stateMismatches(nodes: readonly NodeReport[], report: UnassessedReport)
     }
     const divergedNodes = sides.filter((side) => side !== majority).flat();
     const mismatchText = `the state of ${formatNodeNames(divergedNodes)} differs from the majority's`;
-    if (report.isQuorumLost || report.mixedClusters !== undefined) return mismatchText;
+    if (report.isQuorumLost || report.mixedClustersWarning !== undefined) return mismatchText;
     const hashVersionHint = divergedNodes.some(
       (node) => typeof statusOf(node)?.applicationHash === "string",
     )

@@ -13,7 +13,7 @@ export interface IdentifiedNodes {
   /** The queried nodes and all members, each once, sorted by id. */
   readonly nodes: readonly NodeObservation[];
   /** A warning for the user. Present only if nodes of several clusters have replied. */
-  readonly mixedClusters?: string;
+  readonly mixedClustersWarning?: string;
 }
 
 /**
@@ -56,7 +56,7 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   return {
     members,
     nodes,
-    mixedClusters: `${describeClusters(clusters)}; this status is of the first`,
+    mixedClustersWarning: `${describeClusters(clusters)}; this status is of the first`,
   };
 }
 
@@ -130,7 +130,7 @@ function markReplacedNodes(nodes: readonly NodeObservation[]): NodeObservation[]
     if (status === null || !isReplaced(status)) return node;
     const id = currentMemberIds.has(status.nodeId) ? node.address : status.nodeId;
     const answer = { kind: "unreachable", detail: "its lineage was replaced" } as const;
-    return { ...node, id, answer, replaced: "running" };
+    return { ...node, id, answer, supersededProcessState: "running" };
   });
 }
 

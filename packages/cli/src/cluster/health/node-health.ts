@@ -22,14 +22,14 @@ export type NodeAnswer =
       readonly kind: "unreachable";
       readonly detail: string;
       /** Present if no connection was made in time. */
-      readonly hasTimedOut?: true;
+      readonly hasConnectTimedOut?: true;
       /** The load balancer through which it was queried, if members are not directly reachable. */
       readonly via?: string;
       /**
        * Present if authentication failed: the node rejected the command's credentials, or the
        * node's certificate could not be verified.
        */
-      readonly denial?: RequestError;
+      readonly authError?: RequestError;
     };
 
 /** A node's reply and, for a local node, the state of its process. */
@@ -45,7 +45,7 @@ export interface NodeObservation {
    * The node's startup progress, until it accepts connections. Null or absent if it has reported
    * none.
    */
-  readonly starting?: StartProgress | null;
+  readonly startProgress?: StartProgress | null;
   /**
    * Present if the node replies, but has no data. It is then not a member, so `answer` has no
    * status.
@@ -56,9 +56,9 @@ export interface NodeObservation {
    * whether the node's process is still running. Such a node is not a member, so `answer` has no
    * status.
    */
-  readonly replaced?: "running" | "stopped";
+  readonly supersededProcessState?: "running" | "stopped";
   /** The path of the node's data directory. Present only for a local node whose last start failed. */
-  readonly failedOn?: string;
+  readonly failedStartDataDirectory?: string;
 }
 
 /**
@@ -150,8 +150,8 @@ function refusalReason(node: NodeObservation, leader: NodeStatus | null): string
   if (typeof status?.exclusion === "string") return status.exclusion;
   if (status === null || (leader !== null && isLeaderOrItsFollower(status, leader))) return null;
   const refusals = status.peers.flatMap(({ refusal }) => refusal ?? []);
-  const isRefusedEnd = leader !== null || refusals.length > status.peers.length / 2;
-  return isRefusedEnd ? (refusals[0] ?? null) : null;
+  const isRefusedSide = leader !== null || refusals.length > status.peers.length / 2;
+  return isRefusedSide ? (refusals[0] ?? null) : null;
 }
 
 function isLeaderOrItsFollower({ nodeId, leaderId }: NodeStatus, leader: NodeStatus): boolean {
@@ -169,7 +169,7 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
     if (status.role === "leader") return healthOfLeader(status, leader);
     return status.leaderId === null ? "no leader" : "ok";
   }
-  if (node.replaced !== undefined) return "replaced";
+  if (node.supersededProcessState !== undefined) return "replaced";
   return node.waiting === undefined ? healthWithoutReply(node) : "waiting";
 }
 
@@ -190,12 +190,12 @@ function healthOfLeader(status: NodeStatus, newestLeader: NodeStatus | null): No
 function healthWithoutReply({
   localState,
   dataLost,
-  starting,
+  startProgress,
   answer,
 }: NodeObservation): NodeHealth {
   if (localState === "paused") return "paused";
   if (localState === "down") return dataLost ? "lost data" : "down";
-  if (starting !== undefined && starting !== null) return "starting";
+  if (startProgress !== undefined && startProgress !== null) return "starting";
   if (answer.kind === "refused") return "down";
   return answer.kind === "silent" ? "silent" : "unreachable";
 }
@@ -260,10 +260,10 @@ function replacedNote({ id, localState }: NodeObservation): string {
   return `its data is from before a restore or recovery: ${remedy}`;
 }
 
-function downNote({ id, localState, failedOn }: NodeObservation): string {
+function downNote({ id, localState, failedStartDataDirectory }: NodeObservation): string {
   if (localState === null) return "connection refused";
-  if (failedOn === undefined) return `start it: quorate start ${id}`;
-  return `its last start failed; check its data: quorate data verify ${quoteForShell(failedOn)}`;
+  if (failedStartDataDirectory === undefined) return `start it: quorate start ${id}`;
+  return `its last start failed; check its data: quorate data verify ${quoteForShell(failedStartDataDirectory)}`;
 }
 
 function healthyNote(node: NodeObservation, leader: NodeStatus | null): string {
@@ -272,12 +272,12 @@ function healthyNote(node: NodeObservation, leader: NodeStatus | null): string {
 }
 
 /**
- * Describes a node that is not serving yet: its startup progress, such as `43 %: loading its
- * snapshot`, or, if it has no data, what it is waiting for.
+ * Describes a node that is not serving yet by its startup progress, such as `43 %: loading its
+ * snapshot`. If the node has no data, describes what it is waiting for instead.
  */
-function describeStart({ starting = null, waiting }: NodeObservation): string {
+function describeStart({ startProgress = null, waiting }: NodeObservation): string {
   if (waiting !== undefined) return waiting.text.replace(/^is /u, "");
-  return starting === null ? "" : `${starting.percent} %: ${starting.doing}`;
+  return startProgress === null ? "" : `${startProgress.percent} %: ${startProgress.doing}`;
 }
 
 function memberNote(id: NodeId, leader: NodeStatus | null): string {

@@ -21,7 +21,7 @@ export interface NodeReport extends NodeObservation {
   readonly commitIndex: LogIndex | null;
   readonly lastLogIndex: LogIndex | null;
   /** How many entries this node's commit index is behind the highest commit index of any node. */
-  readonly behind: number | null;
+  readonly commitLag: number | null;
   /** Last index of its latest snapshot; 0 if it has none. */
   readonly snapshotIndex: LogIndex | null;
   readonly leaderId: NodeId | null;
@@ -62,7 +62,7 @@ export interface ClusterReport {
    * Present if nodes of several clusters have replied: a message that names those clusters, and
    * says which one this report describes.
    */
-  readonly mixedClusters?: string;
+  readonly mixedClustersWarning?: string;
   /** A description of each fault, worst first. Empty if the cluster is healthy. */
   readonly reasons: readonly string[];
   readonly nodes: readonly NodeReport[];
@@ -84,14 +84,14 @@ export interface ClusterReport {
    */
   readonly highestTerm: Term | null;
   /** The number of voters. */
-  readonly size: number;
+  readonly voterCount: number;
   /** The number of voters that reply. */
-  readonly up: number;
+  readonly upVoterCount: number;
   /** The size of a majority of the voters (Raft §5.1). */
   readonly quorum: number;
   /**
-   * How many of the replying voters are on the largest side of a partition. Equals `up` if no link
-   * is cut.
+   * How many of the replying voters are on the largest side of a partition. Equals `upVoterCount`
+   * if no link is cut.
    */
   readonly votersOnLargestSide: number;
   /** Links that were cut by fault injection. */
@@ -105,7 +105,7 @@ export interface ClusterReport {
    * is already lost. Nodes that lag, or can neither vote nor store entries, count as failed. During
    * a membership change, the old voters must keep a majority too.
    */
-  readonly lossesSafe: number;
+  readonly failureTolerance: number;
   /**
    * Whether too few members are left to form a quorum. A member counts as gone if it has lost its
    * data, or if it is missing and cannot be started from this machine. If those members never

@@ -104,7 +104,7 @@ export function replaceDirectConnectionErrors(
  */
 export function hasNoConnection({ answer, waiting }: NodeObservation): boolean {
   if (answer.kind !== "unreachable") return answer.kind === "refused";
-  return answer.denial === undefined && waiting === undefined;
+  return answer.authError === undefined && waiting === undefined;
 }
 
 /** Whether the node replied at an address that is not in the member list. */

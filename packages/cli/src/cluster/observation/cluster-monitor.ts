@@ -86,7 +86,7 @@ export class ClusterMonitor {
    */
   hasObservedAll(): boolean {
     const stopped = knownNodes(this.#target).filter(
-      ({ local }) => local !== null && local.state !== "running",
+      ({ localProcess }) => localProcess !== null && localProcess.state !== "running",
     );
     return this.#subscriber.addresses.every(
       (address) => this.#answers.has(address) || stopped.some((node) => node.address === address),

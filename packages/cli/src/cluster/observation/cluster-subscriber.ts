@@ -48,7 +48,7 @@ interface Stream {
   nodeId?: NodeId;
   members?: NodeStatus["members"];
   /** Where to resume after a reconnect: the node's process, and the last event received from it. */
-  resume?: { readonly bootId: string; sequence: number };
+  resumePosition?: { readonly bootId: string; sequence: number };
   /** Whether the next batch of events will be past events, from before the connection was made. */
   isBacklogNext?: boolean;
 }
@@ -95,8 +95,9 @@ export class ClusterSubscriber {
 
   #open(stream: Stream): void {
     const { client, endpoints, stateRateMaxHz, eventBacklogMax } = this.#options;
-    const { address, member, resume = null } = stream;
-    const eventOptions = eventBacklogMax === undefined ? {} : { resume, eventBacklogMax };
+    const { address, member, resumePosition = null } = stream;
+    const eventOptions =
+      eventBacklogMax === undefined ? {} : { resume: resumePosition, eventBacklogMax };
     const options = {
       client,
       endpoints,
@@ -118,8 +119,8 @@ export class ClusterSubscriber {
       onForwardedState: (forwarded) => report({ kind: "state", ...forwarded }),
       onState: (status) => {
         stream.nodeId = status.nodeId;
-        if (status.bootId !== stream.resume?.bootId) {
-          stream.resume = { bootId: status.bootId, sequence: 0 };
+        if (status.bootId !== stream.resumePosition?.bootId) {
+          stream.resumePosition = { bootId: status.bootId, sequence: 0 };
           stream.isBacklogNext = eventBacklogMax > 0;
         }
         report({ kind: "state", status });
@@ -132,9 +133,11 @@ export class ClusterSubscriber {
         }
       },
       onEvents: (events) => {
-        const { resume, isBacklogNext = false } = stream;
+        const { resumePosition, isBacklogNext = false } = stream;
         const lastSequence = events.at(-1)?.sequence ?? 0;
-        if (resume !== undefined) resume.sequence = Math.max(resume.sequence, lastSequence);
+        if (resumePosition !== undefined) {
+          resumePosition.sequence = Math.max(resumePosition.sequence, lastSequence);
+        }
         report({ kind: "events", events, arePast: isBacklogNext });
       },
       onTick: () => report({ kind: "tick" }),

@@ -15,15 +15,15 @@ export interface KnownProcess {
   /** Null while it is down. */
   readonly pid: number | null;
   /** The most recently started process; null if none was recorded. */
-  readonly run: Pick<RunFile, "pid" | "bootId"> | null;
+  readonly latestRun: Pick<RunFile, "pid" | "bootId"> | null;
   readonly dataLost: boolean;
   /**
    * Whether the node's data predates a restore or recovery of the cluster, so that the node refuses
    * to start.
    */
-  readonly dataReplaced?: boolean;
+  readonly isDataSuperseded?: boolean;
   /** Set only if the node's last start failed: the path of its data directory. */
-  readonly failedOn?: string | null;
+  readonly failedStartDataDirectory?: string | null;
 }
 
 /** A node that was queried or subscribed to. */
@@ -31,7 +31,7 @@ export interface QueriedNode {
   readonly id: NodeId;
   readonly address: string;
   /** Null if the node is not part of a local cluster. */
-  readonly local: KnownProcess | null;
+  readonly localProcess: KnownProcess | null;
 }
 
 function connectionErrorIn(error: unknown): ConnectionError | null {
@@ -59,12 +59,12 @@ export function wasConnectionAccepted(error: RequestError): boolean {
 /** Classifies a failed status request, or the error that ended a stream. */
 export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
   const connectionError = connectionErrorIn(error);
-  const denial = accessDenialIn(error);
-  if (denial !== null) {
+  const authError = accessDenialIn(error);
+  if (authError !== null) {
     return {
       kind: "unreachable",
-      detail: connectionError?.refusal?.message ?? denial.message,
-      denial,
+      detail: connectionError?.refusal?.message ?? authError.message,
+      authError,
     };
   }
   if (connectionError === null) {
@@ -80,7 +80,7 @@ export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
     case "timeout":
       return connectionError.accepted
         ? { kind: "silent" }
-        : { kind: "unreachable", detail: "no answer in time", hasTimedOut: true };
+        : { kind: "unreachable", detail: "no answer in time", hasConnectTimedOut: true };
     case "unresolved":
       return { kind: "unreachable", detail: "the address does not resolve" };
     case "reset":
@@ -101,37 +101,39 @@ export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
  * which a starting node reports its progress.
  */
 export function observeNode(
-  { id, address, local }: QueriedNode,
+  { id, address, localProcess }: QueriedNode,
   received: NodeAnswer,
   progress: StartProgress | null,
 ): NodeObservation {
   const emptyNode = observeEmptyNode(address, received);
   if (emptyNode !== null) return emptyNode;
   // An earlier reply is out of date if the process has since been killed or paused.
-  const isStopped = local?.state === "down" || local?.state === "paused";
+  const isStopped = localProcess?.state === "down" || localProcess?.state === "paused";
   const answer =
-    received.kind === "answered" && local !== null
-      ? checkReplyingProcess(id, local, received.status)
+    received.kind === "answered" && localProcess !== null
+      ? checkReplyingProcess(id, localProcess, received.status)
       : received;
   // A local node that refuses connections may be starting without having reported any progress yet,
   // so infer its progress from its process. This is not needed for a node that accepts connections
   // but does not reply, because that node has already opened its port.
-  const isRefusing = answer.kind === "refused" && local !== null;
+  const isRefusing = answer.kind === "refused" && localProcess !== null;
   return {
     id,
     address,
     answer: isStopped ? { kind: "silent" } : answer,
-    localState: local?.state ?? null,
-    dataLost: local?.dataLost === true,
-    starting: isRefusing ? inferStartProgress(local, progress) : progress,
-    ...(local?.state === "down" ? whyDown(local) : {}),
+    localState: localProcess?.state ?? null,
+    dataLost: localProcess?.dataLost === true,
+    startProgress: isRefusing ? inferStartProgress(localProcess, progress) : progress,
+    ...(localProcess?.state === "down" ? whyDown(localProcess) : {}),
   };
 }
 
-function whyDown(local: KnownProcess): Pick<NodeObservation, "replaced" | "failedOn"> {
-  const { dataReplaced = false, failedOn = null } = local;
-  if (dataReplaced) return { replaced: "stopped" };
-  return failedOn === null ? {} : { failedOn };
+function whyDown(
+  local: KnownProcess,
+): Pick<NodeObservation, "supersededProcessState" | "failedStartDataDirectory"> {
+  const { isDataSuperseded = false, failedStartDataDirectory = null } = local;
+  if (isDataSuperseded) return { supersededProcessState: "stopped" };
+  return failedStartDataDirectory === null ? {} : { failedStartDataDirectory };
 }
 
 /**
@@ -151,12 +153,17 @@ function observeEmptyNode(address: string, received: NodeAnswer): NodeObservatio
  * to kill or pause from these replies, so a reply from another process on the same port must not
  * count.
  */
-function checkReplyingProcess(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
-  if (run === null) return { kind: "answered", status };
+function checkReplyingProcess(
+  id: NodeId,
+  { latestRun }: KnownProcess,
+  status: NodeStatus,
+): NodeAnswer {
+  if (latestRun === null) return { kind: "answered", status };
   // The boot ID normally identifies the process. But a process that started without data gets a new
   // boot ID when it becomes a member, so a matching pid is accepted too. Pid 0 is also accepted: a
   // node reports 0 to users who may not see its pid.
-  const isSameProcess = status.bootId === run.bootId || [run.pid, 0].includes(status.pid);
+  const isSameProcess =
+    status.bootId === latestRun.bootId || [latestRun.pid, 0].includes(status.pid);
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
   const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;
   return { kind: "unreachable", detail: `another process answers on its port: ${other}` };

@@ -37,15 +37,19 @@ const RETRY_TIMEOUTS_MS = [4_000, 8_000];
 export interface KnownNode {
   readonly id: string;
   readonly address: string;
-  readonly local: LocalNodeReport | null;
+  readonly localProcess: LocalNodeReport | null;
 }
 
 /** The nodes of a target that are known without querying any. */
 export function knownNodes(target: Target): KnownNode[] {
   if (target.cluster !== null) {
-    return target.cluster.nodes().map((local) => ({ id: local.id, address: local.address, local }));
+    return target.cluster.nodes().map((localProcess) => ({
+      id: localProcess.id,
+      address: localProcess.address,
+      localProcess,
+    }));
   }
-  return target.endpoints.map((address) => ({ id: address, address, local: null }));
+  return target.endpoints.map((address) => ({ id: address, address, localProcess: null }));
 }
 
 /** Requests the status of the node at an address. */
@@ -59,15 +63,15 @@ async function fetchObservation(
 }
 
 /** The startup progress that a node on this machine has written to its progress file. */
-export function localStartProgress({ local }: KnownNode): StartProgress | null {
-  return local === null ? null : readStartProgress(local);
+export function localStartProgress({ localProcess }: KnownNode): StartProgress | null {
+  return localProcess === null ? null : readStartProgress(localProcess);
 }
 
 async function queryNode(
-  { address, local }: KnownNode,
+  { address, localProcess }: KnownNode,
   requestStatus: RequestStatus,
 ): Promise<NodeAnswer> {
-  if (local?.state === "paused") return { kind: "silent" };
+  if (localProcess?.state === "paused") return { kind: "silent" };
   try {
     return { kind: "answered", status: await requestStatus(address) };
   } catch (error) {
@@ -84,7 +88,7 @@ export function unqueriedMembers(observations: readonly NodeObservation[]): Know
   );
   return members
     .filter(({ id, address }) => !repliedIds.has(id) && !queriedAddresses.has(address))
-    .map(({ id, address }) => ({ id, address, local: null }));
+    .map(({ id, address }) => ({ id, address, localProcess: null }));
 }
 
 /** Queries these nodes, then every other member that they list. */
@@ -136,7 +140,7 @@ export async function observeCluster(
       ? await addRelayedStatuses(directObservations, client, target)
       : directObservations;
   const report = reportCluster(nodes);
-  const warning = report.mixedClusters ?? describeWorkingPredecessor(repliesOf(nodes));
+  const warning = report.mixedClustersWarning ?? describeWorkingPredecessor(repliesOf(nodes));
   if (warning !== null) warnOfMixedClusters(warning);
   return report;
 }

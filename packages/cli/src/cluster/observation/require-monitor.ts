@@ -22,7 +22,7 @@ function openStream(client: QuorateClient, address: string): Promise<void> {
       onGap: ignore,
       onDisconnect: (error) => {
         const answer = classifyFailure(error);
-        reject(answer.kind === "unreachable" ? (answer.denial ?? null) : null);
+        reject(answer.kind === "unreachable" ? (answer.authError ?? null) : null);
       },
     });
   });

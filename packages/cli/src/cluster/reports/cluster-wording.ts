@@ -8,8 +8,8 @@ import { isRecovering } from "../health/missing-nodes.ts";
  * example, `3/3 up, 2 on one side` means that the largest side of a partition has 2 voters.
  */
 function describeVoterCounts({
-  up,
-  size,
+  upVoterCount,
+  voterCount,
   votersOnLargestSide,
   members,
   nodes,
@@ -24,8 +24,8 @@ function describeVoterCounts({
     ({ id, role }) => role !== null && oldVoters?.includes(id) === true,
   );
   return [
-    `${up}/${size} up`,
-    ...(votersOnLargestSide < up ? [`${votersOnLargestSide} on one side`] : []),
+    `${upVoterCount}/${voterCount} up`,
+    ...(votersOnLargestSide < upVoterCount ? [`${votersOnLargestSide} on one side`] : []),
     ...(blockedVoters.length > 0 ? [`${blockedVoters.length} ${blockedReason}`] : []),
     ...(lagging.length > 0 ? [`${lagging.length} lagging`] : []),
     ...(oldVoters === undefined
@@ -35,11 +35,11 @@ function describeVoterCounts({
 }
 
 /**
- * Describes how many more failures the cluster tolerates (`lossesSafe`, negative without a quorum).
- * For example: `2/3 up; tolerates no failure`.
+ * Describes how many more failures the cluster tolerates (`failureTolerance`, negative without a
+ * quorum). For example: `2/3 up; tolerates no failure`.
  */
 export function describeFaultTolerance(report: ClusterReport): string {
-  const { quorum, lossesSafe, members } = report;
+  const { quorum, failureTolerance, members } = report;
   const voterCounts = describeVoterCounts(report);
   const quorumSizePhrase = quorum === 1 ? "1 is" : `${quorum} are`;
   const quorumPhrase =
@@ -47,11 +47,13 @@ export function describeFaultTolerance(report: ClusterReport): string {
   // A degraded cluster with full disks still commits deletes, so do not report "no quorum".
   const hasFullDisk =
     report.health === "degraded" && report.nodes.some(({ health }) => health === "disk full");
-  if (lossesSafe < 0 && hasFullDisk) return `${voterCounts}, ${quorumPhrase} needed to add data`;
-  if (lossesSafe < 0) return `${voterCounts}, ${quorumPhrase} needed: no quorum`;
-  if (lossesSafe === 0) return `${voterCounts}; tolerates no failure`;
-  if (lossesSafe === 1) return `${voterCounts}; one more loss is safe`;
-  return `${voterCounts}; ${lossesSafe} more losses are safe`;
+  if (failureTolerance < 0 && hasFullDisk) {
+    return `${voterCounts}, ${quorumPhrase} needed to add data`;
+  }
+  if (failureTolerance < 0) return `${voterCounts}, ${quorumPhrase} needed: no quorum`;
+  if (failureTolerance === 0) return `${voterCounts}; tolerates no failure`;
+  if (failureTolerance === 1) return `${voterCounts}; one more loss is safe`;
+  return `${voterCounts}; ${failureTolerance} more losses are safe`;
 }
 
 /** A summary of the cluster's health, with a sign that conveys it without colour. */

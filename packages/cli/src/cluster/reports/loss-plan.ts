@@ -29,19 +29,21 @@ export function printLossPlan(printer: Printer, report: ClusterReport): JsonValu
     );
   }
   printer.line(
-    `Voters: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.size}. Now: ${describeFaultTolerance(report)}.`,
+    `Voters: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.voterCount}. Now: ${describeFaultTolerance(report)}.`,
   );
   const ifLost = report.nodes
     .filter(({ role }) => role !== null)
     .map(({ id }) => {
       const reportAfterLoss = withoutNode(report, id);
       const election =
-        id === report.leader?.id && reportAfterLoss.lossesSafe >= 0 ? "new election; " : "";
+        id === report.leader?.id && reportAfterLoss.failureTolerance >= 0 ? "new election; " : "";
       printer.line(`  without ${id}: ${election}${describeFaultTolerance(reportAfterLoss)}`);
-      return { id, lossesSafe: reportAfterLoss.lossesSafe };
+      return { id, lossesSafe: reportAfterLoss.failureTolerance };
     });
-  if (report.size % 2 === 0) {
-    printer.line(`${report.size} voters tolerate no more failures than ${report.size - 1}.`);
+  if (report.voterCount % 2 === 0) {
+    printer.line(
+      `${report.voterCount} voters tolerate no more failures than ${report.voterCount - 1}.`,
+    );
   }
   return { voters, majority: report.quorum, ifLost };
 }

@@ -23,7 +23,7 @@ function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hint
     return node.state === "paused" ? `paused (${startingText})` : startingText;
   }
   if (node.state !== "down") return node.state;
-  if (node.trouble !== null) return `down (${node.trouble})`;
+  if (node.folderProblem !== null) return `down (${node.folderProblem})`;
   if (node.dataLost) {
     const nodes = cluster.nodes();
     const hasMajority = 2 * nodes.filter(({ dataLost }) => !dataLost).length > nodes.length;
@@ -31,17 +31,17 @@ function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hint
     const remedy = hints.rewrite(`quorate ${command} --name ${cluster.name}`);
     return `down (its data is gone: ${remedy})`;
   }
-  if (node.dataReplaced === true) return "down (its data is from before a restore or recovery)";
-  if (node.run === null) return "never started";
+  if (node.isDataSuperseded === true) return "down (its data is from before a restore or recovery)";
+  if (node.latestRun === null) return "never started";
   // The reason may name the command that stopped the node. Print that command unchanged.
   // `hints.rewrite`, used above, adapts only the commands that we suggest running next.
-  if (node.run.lastExit !== null) return `down (${node.run.lastExit.reason})`;
+  if (node.latestRun.lastExit !== null) return `down (${node.latestRun.lastExit.reason})`;
   return node.pidRecycled ? "down (its pid was reused)" : "down (exited unexpectedly)";
 }
 
 function uptime(node: LocalNodeReport, now: number): string {
-  if (node.state === "down" || node.run === null) return "-";
-  return formatDuration(Math.max(0, now - Date.parse(node.run.startedAt)));
+  if (node.state === "down" || node.latestRun === null) return "-";
+  return formatDuration(Math.max(0, now - Date.parse(node.latestRun.startedAt)));
 }
 
 /** One row per process of the local clusters. */
@@ -107,8 +107,8 @@ export function startedNodesTable(
   };
 }
 
-function lastExitJson({ run }: LocalNodeReport): JsonValue {
-  const lastExit = run?.lastExit ?? null;
+function lastExitJson({ latestRun }: LocalNodeReport): JsonValue {
+  const lastExit = latestRun?.lastExit ?? null;
   return lastExit === null ? null : { at: lastExit.at, reason: lastExit.reason };
 }
 
@@ -120,13 +120,13 @@ export function processJson(node: LocalNodeReport): JsonValue {
     pid: node.pid,
     address: node.address,
     ...(node.etcdEndpoint === undefined ? {} : { etcdEndpoint: node.etcdEndpoint }),
-    bootId: node.run?.bootId ?? null,
-    startedAt: node.run?.startedAt ?? null,
+    bootId: node.latestRun?.bootId ?? null,
+    startedAt: node.latestRun?.startedAt ?? null,
     lastExit: lastExitJson(node),
     dataLost: node.dataLost,
     dataDirectory: node.dataDirectory,
     logPath: node.logPath,
     starting: startProgressFields(readStartProgress(node)),
-    trouble: node.trouble,
+    trouble: node.folderProblem,
   };
 }

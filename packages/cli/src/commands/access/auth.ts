@@ -20,7 +20,7 @@ async function printStatus(context: CommandContext): Promise<void> {
   const { printer } = context;
   printer.line(`Authentication Status: ${isAuthEnabled}\nAuthRevision: ${accessRevision}`);
   printer.line(`TLS required: ${isTlsRequired}`);
-  printer.document("AuthStatus", {
+  printer.printJsonDocument("AuthStatus", {
     isAuthEnabled,
     isTlsRequired,
     accessRevision: jsonCount(accessRevision),
@@ -31,7 +31,7 @@ async function printCaCertificate(context: CommandContext): Promise<void> {
   const { requireClusterKey } = await import("../../access/new-credentials.ts");
   const { id, certificate } = requireClusterKey(resolveTarget(context)).signer;
   if (context.printer.format !== "json") context.printer.bytes(certificate);
-  context.printer.document("Authority", { id, certificate });
+  context.printer.printJsonDocument("Authority", { id, certificate });
 }
 
 export function addAuthCommand({ program, runAction }: CommandLine): void {

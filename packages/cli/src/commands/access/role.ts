@@ -48,7 +48,7 @@ async function getRole(context: CommandContext, name: string): Promise<void> {
   context.printer.line(
     [`Role ${name}`, ...permissionLines, ["Users:", ...users].join(" ")].join("\n"),
   );
-  context.printer.document("Role", {
+  context.printer.printJsonDocument("Role", {
     name,
     isBuiltIn: builtIn !== undefined,
     permissions: permissions.map(permissionJson),
@@ -68,7 +68,7 @@ async function listRoles(context: CommandContext): Promise<void> {
       ...BUILT_IN_ROLES.map((name) => [name, `${BUILT_IN_ROLE_TEXTS[name]} (built in)`]),
     ],
   });
-  context.printer.document("RoleList", {
+  context.printer.printJsonDocument("RoleList", {
     roles: roles.map(({ name, permissions }) => ({
       name,
       permissions: permissions.map(permissionJson),

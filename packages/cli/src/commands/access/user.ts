@@ -126,7 +126,7 @@ async function getUser(context: CommandContext, name: string): Promise<void> {
   const info = await readAccess(context);
   const user = findUser(info, name);
   context.printer.line(userLines(user, info).join("\n"));
-  context.printer.document("User", userJson(user));
+  context.printer.printJsonDocument("User", userJson(user));
 }
 
 async function listUsers(context: CommandContext): Promise<void> {
@@ -151,7 +151,7 @@ async function listUsers(context: CommandContext): Promise<void> {
       ];
     }),
   });
-  context.printer.document("UserList", { users: users.map(userJson) });
+  context.printer.printJsonDocument("UserList", { users: users.map(userJson) });
 }
 
 function addCreationCommands(user: Command, { runAction }: CommandLine): void {
@@ -320,7 +320,12 @@ async function commitUserUpdate(context: CommandContext, update: UserUpdate): Pr
   const fields = { user, accessRevision: jsonCount(accessRevision) };
   if (credentials === null) {
     printer.line(outputLines.join("\n"));
-    printer.document("UserCredentials", { ...fields, file: null, serial: null, expiresAt: null });
+    printer.printJsonDocument("UserCredentials", {
+      ...fields,
+      file: null,
+      serial: null,
+      expiresAt: null,
+    });
     return;
   }
   credentials.write();
@@ -333,7 +338,12 @@ async function commitUserUpdate(context: CommandContext, update: UserUpdate): Pr
   const nextStepText = `Keep ${out} secret, and start the program with QUORATE_CREDENTIALS=${quoteForShell(out)}`;
   printer.line([...outputLines, expiryText, nextStepText].join("\n"));
   const expiresAt = isoTime(record.expiresAtMs);
-  printer.document("UserCredentials", { ...fields, file: out, serial: record.serial, expiresAt });
+  printer.printJsonDocument("UserCredentials", {
+    ...fields,
+    file: out,
+    serial: record.serial,
+    expiresAt,
+  });
 }
 
 /** Adds a user, its permissions and its certificate in one step, so a failure leaves nothing behind. */

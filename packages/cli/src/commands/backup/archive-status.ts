@@ -38,7 +38,7 @@ export async function printArchiveStatus(context: CommandContext, location: stri
       else printRow("damaged", problemText(location, problem));
     }
   }
-  printer.document("ArchiveStatus", {
+  printer.printJsonDocument("ArchiveStatus", {
     archive: location,
     intact: damage.length === 0,
     histories: lineages.map((lineage) => lineageFields(location, lineage)),

@@ -61,7 +61,7 @@ async function printStatus(context: CommandContext, file: string): Promise<void>
   const backup = await checkBackupFile(context, file);
   printer.line(`✓ ${file === "-" ? "The input" : file} is a complete, intact backup.`);
   for (const [name, value] of backupRows(backup)) printer.line(`  ${name.padEnd(12)} ${value}`);
-  printer.document("SnapshotStatus", backupFields(file, backup));
+  printer.printJsonDocument("SnapshotStatus", backupFields(file, backup));
 }
 
 /** etcd users expect `snapshot restore`, so point them to the equivalent commands. */
@@ -175,7 +175,7 @@ async function saveSnapshot(
   if (backup.header.isStale) {
     printer.note("warning: with --stale, the backup may lack writes that were acknowledged");
   }
-  printer.document("SnapshotSaveResult", backupFields(file, backup));
+  printer.printJsonDocument("SnapshotSaveResult", backupFields(file, backup));
 }
 
 async function downloadBackup(

@@ -69,7 +69,7 @@ function print(
   for (const line of advice) printer.line(`  ${line}`);
   const fields = Object.fromEntries(facts.flatMap((fact) => Object.entries(fact.fields)));
   const kind = subcommand === "verify" ? "DataVerification" : "DataInspection";
-  printer.document(kind, { directory, verdict, problem, ...fields, advice });
+  printer.printJsonDocument(kind, { directory, verdict, problem, ...fields, advice });
 }
 
 export function addDataCommand({ program, runAction }: CommandLine): void {

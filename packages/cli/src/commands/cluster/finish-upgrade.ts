@@ -59,7 +59,7 @@ async function finishUpgrade(context: CommandContext, isConfirmed: boolean): Pro
       ? `✓ The upgrade is finished: the cluster has moved from format ${previousFormat} to ${format}.`
       : `The cluster already has format ${format}; nothing was changed.`,
   );
-  printer.document("FinishUpgradeResult", { isChanged, previousFormat, format });
+  printer.printJsonDocument("FinishUpgradeResult", { isChanged, previousFormat, format });
 }
 
 export function addFinishUpgradeCommand({ program, runAction }: CommandLine): void {

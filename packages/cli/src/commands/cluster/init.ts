@@ -69,7 +69,7 @@ function printResult(
   if (!isNew && waiting.length > 0) {
     printer.note(`Without data, and waiting to join: ${waiting.join(", ")}. See quorate status.`);
   }
-  printer.document("InitResult", {
+  printer.printJsonDocument("InitResult", {
     clusterId,
     created: isNew,
     leader: nodeId,

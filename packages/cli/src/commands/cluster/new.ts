@@ -355,7 +355,7 @@ async function writeDeployment(
   if (printer.format !== "json") {
     for (const warning of warnings) printer.note(`warning: ${warning}`);
   }
-  printer.document("NewResult", {
+  printer.printJsonDocument("NewResult", {
     clusterId,
     platform: platformName,
     directory: folder.path,

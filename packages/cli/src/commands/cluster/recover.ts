@@ -165,7 +165,7 @@ async function cancel({ printer }: CommandContext, target: RecoveryTarget): Prom
       ? "No reachable node is sealed, so nothing was changed."
       : `${printer.paint("good", "✓")} The recovery is cancelled. Back in the old lineage: ${unsealed.join(", ")}.`,
   );
-  printer.document("RecoveryCancelled", { unsealed });
+  printer.printJsonDocument("RecoveryCancelled", { unsealed });
 }
 
 async function recover(context: CommandContext, flags: RecoverFlags): Promise<void> {

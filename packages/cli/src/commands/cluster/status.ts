@@ -66,7 +66,9 @@ async function waitFor(
   const restartCheck = new RestartCheck();
   const blockers = (report: ClusterReport): string[] => {
     if (wait === "leader") {
-      return report.leader !== null && report.lossesSafe >= 0 ? [] : [describeHealth(report).text];
+      return report.leader !== null && report.failureTolerance >= 0
+        ? []
+        : [describeHealth(report).text];
     }
     const restartBlockers = restartCheck.blockers(report);
     const isServing = report.health === "healthy" || report.health === "degraded";
@@ -85,8 +87,9 @@ async function waitFor(
       waitMs,
       null,
     );
-  // `options.timeoutMs` can change during the first wait: its default is raised if the nodes report
-  // that they run in slow mode (`up --slow`). So read it again, and wait for the extra time.
+  // `options.timeoutMs` can change during the first wait, because the default timeout is raised if
+  // the nodes report slow mode (`up --slow`). So read the timeout again, and wait for the extra
+  // time.
   const initialTimeoutMs = options.timeoutMs;
   const finalReport =
     (await waitUpTo(initialTimeoutMs)) ?? (await waitUpTo(options.timeoutMs - initialTimeoutMs));
@@ -143,7 +146,7 @@ function printReport(
   }
   const plan =
     showsLossPlan && report.members.length > 0 ? { plan: printLossPlan(printer, report) } : {};
-  printer.document("ClusterStatus", {
+  printer.printJsonDocument("ClusterStatus", {
     ...reportFields(report),
     ...upgradeFields(report),
     history: historyFields(report),

@@ -65,8 +65,9 @@ export async function injectFaults(
       await inject(injection, ttlMs);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      // Roll back by injecting each fault again with a duration of 0. Include the failed one unless
-      // it was rejected as invalid, because a node that did not reply may still have applied it.
+      // Roll back by injecting each fault again with a duration of 0. A node that did not reply may
+      // still have applied its fault. So roll back the failed injection too, unless it was rejected
+      // as invalid.
       for (const injected of injections.slice(0, error.code === "invalid" ? at : at + 1)) {
         await inject(injected, 0).catch(() => undefined);
       }
@@ -97,7 +98,7 @@ export async function injectFaults(
   printer.line(
     `The fault expires after ${formatDuration(ttlMs)}, or when the node exits.   ${undo}`,
   );
-  printer.document("FaultResult", {
+  printer.printJsonDocument("FaultResult", {
     faults: injections.map(({ id, fault }) => ({ node: id, ...fault })),
     forMs: ttlMs,
   });

@@ -113,7 +113,7 @@ async function heal(context: CommandContext): Promise<void> {
   const summary = healed.length === 0 ? "Nothing to heal." : `${action} of ${healed.join(", ")}.`;
   const report = await reportAfterRejoin(observed, healed);
   printer.line(`${summary} ${describeHealth(report).text}`);
-  printer.document("HealResult", { healed });
+  printer.printJsonDocument("HealResult", { healed });
 }
 
 export function addHealCommand({ program, runAction }: CommandLine): void {

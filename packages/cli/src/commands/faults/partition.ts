@@ -172,7 +172,7 @@ async function partition(
     const names = silent.join(", ");
     printer.line(`! ${names} did not reply: the links are cut at their other ends`);
   }
-  printer.document("PartitionResult", {
+  printer.printJsonDocument("PartitionResult", {
     sides: options.oneWay ? [sides[0] ?? [], sides.slice(1).flat()] : sides,
     oneWay: options.oneWay,
     forMs: options.for,

@@ -14,7 +14,10 @@ async function apply(context: CommandContext, commandText: string): Promise<void
   const command = rawArgumentBytes(commandText, "command");
   const reply = await sendRequest(context, { isWrite: true }, (client) => client.apply(command));
   const typedReplyFields = await printReply(context, reply);
-  context.printer.document("ApplyResult", { reply: jsonBytes(reply), ...typedReplyFields });
+  context.printer.printJsonDocument("ApplyResult", {
+    reply: jsonBytes(reply),
+    ...typedReplyFields,
+  });
 }
 
 export function addApplyCommand({ program, runAction }: CommandLine): void {

@@ -24,7 +24,7 @@ async function compact(context: CommandContext, compactRevision: number): Promis
     }
   });
   context.printer.line(`compacted revision ${compactRevision}`);
-  context.printer.document("CompactResult", {
+  context.printer.printJsonDocument("CompactResult", {
     compactRevision: jsonCount(compactRevision),
     revision: jsonCount(revision),
   });

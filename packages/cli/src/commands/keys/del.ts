@@ -73,7 +73,7 @@ async function del(
   const previous = result.prevKv ?? null;
   if (prevKv) await printDeleted(printer, previous === null ? [] : [previous]);
   else printer.line(`deleted ${result.deleted ? 1 : 0}`);
-  printer.document("DeleteResult", {
+  printer.printJsonDocument("DeleteResult", {
     key: jsonBytes(key),
     deleted: result.deleted,
     revision: jsonCount(result.revision),
@@ -132,7 +132,7 @@ async function deleteRange(
       : undoAdvice(printer.hints, revisionBeforeDelete, bounds, flags.prefix);
     printer.note(advice);
   }
-  printer.document("DeleteRangeResult", {
+  printer.printJsonDocument("DeleteRangeResult", {
     deleted,
     revision: jsonCount(revision),
     index: jsonCount(index),

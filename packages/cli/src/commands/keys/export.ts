@@ -93,7 +93,7 @@ async function exportToFile(
     wasComplete ? `${file} is already complete: ${summary}` : `exported ${summary} to ${file}`,
   );
   const fields = { file, revision: jsonCount(run.revision), count: run.count };
-  printer.document("ExportResult", fields);
+  printer.printJsonDocument("ExportResult", fields);
 }
 
 function initialPosition(flags: ExportFlags): ExportPosition {
@@ -131,7 +131,7 @@ function resumePosition({ previousExport }: ExportFile, flags: ExportFlags): Exp
 function withResumeAdvice(
   error: unknown,
   file: string,
-  { path }: ExportFile,
+  { temporaryPath }: ExportFile,
   { revision, count }: ExportRun,
 ): unknown {
   if (count === 0) return error;
@@ -147,7 +147,7 @@ function withResumeAdvice(
     });
   }
   return withNextStep(error, {
-    why: `${count} keys are in ${path}`,
+    why: `${count} keys are in ${temporaryPath}`,
     try: [`${retryCommand} --resume`],
   });
 }

@@ -167,7 +167,7 @@ async function getKey(
     if (ageMs === UNKNOWN_AGE_MS) printer.note(`(one node's state, ${describeAge(ageMs)})`);
     return;
   }
-  printer.document("GetResult", {
+  printer.printJsonDocument("GetResult", {
     key: jsonBytes(key),
     value: jsonBytes(found.value),
     createRevision: jsonCount(found.createRevision),

@@ -76,7 +76,7 @@ class EtcdImport {
       this.#progress.end();
     }
     this.#failIfIncomplete();
-    this.#context.printer.document(result.kind, result.fields);
+    this.#context.printer.printJsonDocument(result.kind, result.fields);
   }
 
   async #copy(client: QuorateClient): Promise<ImportOutcome> {

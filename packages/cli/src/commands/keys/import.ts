@@ -126,7 +126,7 @@ class ImportRun {
     const { format, skippedLeasedKeys, notes } = this.#input;
     printer.line(summary);
     for (const note of notes) printer.note(note);
-    printer.document(kind, { ...fields, leftOut: skippedLeasedKeys, format, notes });
+    printer.printJsonDocument(kind, { ...fields, leftOut: skippedLeasedKeys, format, notes });
   }
 
   /** Extends an error with instructions for resuming the import. */

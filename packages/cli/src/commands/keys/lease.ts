@@ -44,7 +44,7 @@ async function grant(context: CommandContext, ttlMs: number): Promise<void> {
     client.grantLease(ttlMs, { keepAlive: false }),
   );
   printer.line(`lease ${lease.id} granted with TTL(${inSeconds(lease.ttlMs)}s)`);
-  printer.document("LeaseGrantResult", { id: lease.id, ttlMs: lease.ttlMs });
+  printer.printJsonDocument("LeaseGrantResult", { id: lease.id, ttlMs: lease.ttlMs });
 }
 
 async function keepAlive(
@@ -109,7 +109,7 @@ async function revoke(context: CommandContext, id: LeaseId): Promise<void> {
     await client.revokeLease(id);
   });
   printer.line(`lease ${id} revoked`);
-  printer.document("LeaseRevokeResult", { id });
+  printer.printJsonDocument("LeaseRevokeResult", { id });
 }
 
 async function timeToLive(
@@ -129,7 +129,7 @@ async function timeToLive(
     const attached = includesKeys ? `, attached keys([${names}])` : "";
     printer.line(`lease ${id} granted with ${ttlText}${attached}`);
   }
-  printer.document("LeaseTimeToLive", {
+  printer.printJsonDocument("LeaseTimeToLive", {
     id,
     ttlMs,
     grantedTtlMs,
@@ -141,7 +141,7 @@ async function list(context: CommandContext): Promise<void> {
   const { printer } = context;
   const leases = await sendRequest(context, { isWrite: false }, (client) => client.leases());
   printer.line([`found ${leases.length} leases`, ...leases].join("\n"));
-  printer.document("LeaseList", { leases });
+  printer.printJsonDocument("LeaseList", { leases });
 }
 
 export function addLeaseCommand({ program, runAction }: CommandLine): void {

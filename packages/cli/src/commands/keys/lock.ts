@@ -50,12 +50,12 @@ async function lock(
       interrupted.throwIfAborted();
       throw error;
     }
-    const subject = `the lock "${nameText}"`;
+    const lockDescription = `the lock "${nameText}"`;
     try {
-      const options = { subject, grace, interrupted };
+      const options = { lockDescription, grace, interrupted };
       if (commandArgs.length > 0) return await runWithLock(context, heldLock, commandArgs, options);
       await printLock(context, heldLock);
-      await holdUntilInterrupted(subject, heldLock.signal, interrupted);
+      await holdUntilInterrupted(lockDescription, heldLock.signal, interrupted);
       return undefined;
     } finally {
       const wasHeld = !heldLock.signal.aborted;
@@ -89,7 +89,7 @@ export async function requireClusterReachable(
 }
 
 async function printLock({ printer }: CommandContext, { key, token }: Lock): Promise<void> {
-  printer.document("Lock", { key: jsonBytes(key), token: jsonCount(token) });
+  printer.printJsonDocument("Lock", { key: jsonBytes(key), token: jsonCount(token) });
   if (printer.format === "json") return;
   const recordPrinter = new RecordPrinter(printer);
   await recordPrinter.key(key);
@@ -117,7 +117,7 @@ function lostError(subject: string, lostSignal: AbortSignal): CommandError {
 
 interface RunOptions {
   /** Names the lock in the error when it is lost. */
-  readonly subject: string;
+  readonly lockDescription: string;
   readonly grace: number;
   readonly interrupted: AbortSignal;
 }
@@ -126,7 +126,7 @@ async function runWithLock(
   context: CommandContext,
   heldLock: Lock,
   commandArgs: readonly string[],
-  { subject, grace, interrupted }: RunOptions,
+  { lockDescription, grace, interrupted }: RunOptions,
 ): Promise<number> {
   const key = textOfBytes(heldLock.key);
   const token = String(heldLock.token);
@@ -161,7 +161,7 @@ async function runWithLock(
     if (!lostSignal.aborted) await Promise.race([child.ended, once(lostSignal, "abort")]);
     if (!heldLock.signal.aborted) return await child.ended;
     await child.terminate(grace);
-    throw lostError(subject, lostSignal);
+    throw lostError(lockDescription, lostSignal);
   } finally {
     relay.end();
   }

@@ -98,7 +98,7 @@ async function put(
     await recordPrinter.record(previous);
     await recordPrinter.end();
   }
-  printer.document("PutResult", {
+  printer.printJsonDocument("PutResult", {
     key: jsonBytes(key),
     revision: jsonCount(result.revision),
     index: jsonCount(result.index),

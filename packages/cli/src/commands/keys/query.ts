@@ -33,7 +33,10 @@ async function query(context: CommandContext, queryText: string, flags: QueryFla
   );
   if (reply === null) throw noAnswer(waitMs);
   const typedReplyFields = await printReply(context, reply);
-  context.printer.document("QueryResult", { reply: jsonBytes(reply), ...typedReplyFields });
+  context.printer.printJsonDocument("QueryResult", {
+    reply: jsonBytes(reply),
+    ...typedReplyFields,
+  });
 }
 
 function noAnswer(waitMs: number): CommandError {

@@ -297,7 +297,7 @@ function collectSkipsAndPrintLeaseHint(printer: Printer, preview: RevertPreview)
 function printResult(printer: Printer, result: RevertResult, skips: readonly RevertStep[]): void {
   printFirstSteps(printer, result.failures, result.failed);
   printer.line(describeCounts(result, "done"));
-  printer.document("RevertResult", {
+  printer.printJsonDocument("RevertResult", {
     ...summaryFields(result),
     revision: jsonCount(result.revision),
     skips: skips.map(stepFields),

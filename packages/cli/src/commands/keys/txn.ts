@@ -64,7 +64,7 @@ async function txn(
     return step === undefined ? [] : [{ step, answer }];
   });
   if (printer.format !== "json") await printAnswers(context, succeeded, executed);
-  printer.document("TxnResult", {
+  printer.printJsonDocument("TxnResult", {
     succeeded,
     revision: jsonCount(revision),
     index: jsonCount(index),

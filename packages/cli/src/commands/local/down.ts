@@ -40,8 +40,8 @@ async function adoptUnrecordedProcesses(cluster: LocalCluster): Promise<void> {
   const unrecorded = cluster
     .nodes()
     .filter(
-      ({ run, dataDirectory, trouble }) =>
-        run === null && trouble === null && !isDataEmpty(dataDirectory),
+      ({ latestRun, dataDirectory, folderProblem }) =>
+        latestRun === null && folderProblem === null && !isDataEmpty(dataDirectory),
     );
   if (unrecorded.length > 0) await adoptRunningNodes(cluster, unrecorded);
 }
@@ -89,7 +89,7 @@ async function purgeClusterFile(
     clusterLock.release();
   }
   printer.line(`Deleted the description of cluster "${name}": it had no data here.`);
-  printer.document("DownResult", { name, stopped: [], purged: true, kept: [] });
+  printer.printJsonDocument("DownResult", { name, stopped: [], purged: true, kept: [] });
 }
 
 /**
@@ -116,7 +116,7 @@ function printPurged(
   if (location.kind === "own") printer.line(`Deleted cluster "${name}" and its data.`);
   else {
     printer.line(
-      `Deleted the copy "${name}". ${location.original ?? "The original"} is unchanged.`,
+      `Deleted the copy "${name}". ${location.originalPath ?? "The original"} is unchanged.`,
     );
   }
   printKeptPaths(context, kept);
@@ -145,7 +145,7 @@ async function stopAndPurgeIfAsked(
     const restartHint = printer.hints.rewrite("Restart: quorate up");
     printer.line(`The data is kept in ${cluster.file.directory}   ${restartHint}`);
   }
-  printer.document("DownResult", {
+  printer.printJsonDocument("DownResult", {
     name: cluster.name,
     stopped: stopped.map(({ id, ending }) => ({ id, ending })),
     purged: options.purge,
@@ -163,7 +163,7 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
   const cluster = findLocalClusterOrCopy(context);
   if (cluster === null) {
     printer.line("There is no local cluster: nothing to stop.");
-    printer.document("DownResult", { name: null, stopped: [], purged: false, kept: [] });
+    printer.printJsonDocument("DownResult", { name: null, stopped: [], purged: false, kept: [] });
     return;
   }
   if (options.purge) cluster.throwIfSymlink();

@@ -192,8 +192,8 @@ function killResultJson(
     leader: failover?.leader.id ?? null,
     term: jsonCount(failover?.leader.term ?? null),
     failoverUs: failover?.isNewLeader === true ? Math.round(failover.tookMs * 1_000) : null,
-    up: failover?.report.up ?? null,
-    lossesSafe: failover?.report.lossesSafe ?? null,
+    up: failover?.report.upVoterCount ?? null,
+    lossesSafe: failover?.report.failureTolerance ?? null,
   };
 }
 
@@ -233,7 +233,7 @@ async function signalAndReport(
   await recordExits(killContext, killed);
   const failover = wait ? await awaitFailover(killContext, killed, signalledAt) : null;
   if (failover !== null) printFailover(killContext, failover, ids);
-  context.printer.document("KillResult", killResultJson(killed, signal, failover));
+  context.printer.printJsonDocument("KillResult", killResultJson(killed, signal, failover));
 }
 
 async function killNodes(

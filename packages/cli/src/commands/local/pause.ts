@@ -76,7 +76,7 @@ async function pauseOrResume(
       : await selectLocalNodes(context, cluster, selectors, [action.requiredState]);
   if (ids.length === 0) context.printer.line(`No node is ${action.requiredState}.`);
   const changed = ids.flatMap((id) => signalNode(context, cluster, id, action));
-  context.printer.document(action.documentKind, { nodes: changed });
+  context.printer.printJsonDocument(action.documentKind, { nodes: changed });
 }
 
 export function addPauseCommand({ program, runAction }: CommandLine): void {

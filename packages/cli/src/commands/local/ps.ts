@@ -55,21 +55,21 @@ function ps(context: CommandContext, options: PsOptions): void {
     if (etcdctlExportLine !== null && printer.format !== "json") {
       printer.note(`${name}: ${etcdctlExportLine}`);
     }
-    if (location.original !== null) {
-      printer.note(`${name}: the same cluster is also in ${location.original}`);
+    if (location.originalPath !== null) {
+      printer.note(`${name}: the same cluster is also in ${location.originalPath}`);
     }
   }
   for (const { name, error } of unreadable) {
     printer.note(`${name}: ${[error.message, ...error.why].join("; ")}`);
     for (const line of remedyLines(error.remedies)) printer.note(printer.hints.rewrite(line));
   }
-  printer.document("ProcessList", {
+  printer.printJsonDocument("ProcessList", {
     clusters: clusters.map((cluster) => ({
       name: cluster.name,
       clusterId: cluster.file.clusterId,
       directory: cluster.file.directory,
       nodes: cluster.nodes().map(processJson),
-      copyOf: cluster.location.original,
+      copyOf: cluster.location.originalPath,
     })),
     unreadable: unreadable.map(({ name, folder, error }) => ({
       name,

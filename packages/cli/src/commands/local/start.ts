@@ -130,7 +130,7 @@ export async function startNodes(
   const report =
     options.wait && down.length > 0 ? await waitForCatchUp(context, cluster, down, signal) : null;
   if (report !== null) printer.line(`${describeFaultTolerance(report)}.`);
-  printer.document("StartResult", {
+  printer.printJsonDocument("StartResult", {
     started: launched.map(({ id }) => id),
     processes: cluster.nodes().map(processJson),
     status: report === null ? null : reportFields(report),

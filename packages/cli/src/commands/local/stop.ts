@@ -81,7 +81,7 @@ async function stop(
   using _lock = await acquireClusterLock(context, cluster.name, null);
   const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
   const stopped = await stopNodes(context, cluster, ids, options.grace);
-  context.printer.document("StopResult", { stopped });
+  context.printer.printJsonDocument("StopResult", { stopped });
 }
 
 async function restart(

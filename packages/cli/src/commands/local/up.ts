@@ -189,7 +189,7 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
         cluster,
         stoppedNodes.map(({ id }) => id),
         {
-          totalMs: waitMs === false ? null : waitMs,
+          totalTimeoutMs: waitMs === false ? null : waitMs,
           detachIfSlow: waitMs === false,
           signal,
           rollbackReason: "quorate up",
@@ -339,7 +339,7 @@ function printRunning(
   const nextSteps = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
   const commands = nextSteps.map((commandArgs) => printer.hints.rewrite(`quorate ${commandArgs}`));
   printer.line(["Next:", ...commands].join("\n  "));
-  printer.document("UpResult", {
+  printer.printJsonDocument("UpResult", {
     name: cluster.name,
     directory: cluster.file.directory,
     ...connectionFields(cluster),
@@ -413,7 +413,7 @@ function requestedSettings(options: UpOptions, backup: BackupArgument | null): R
     slow: options.slow,
     app: options.app === undefined ? undefined : resolve(expandTilde(options.app)),
     httpPort: options.httpListen,
-    etcd: options.etcdBasePort ?? options.etcd,
+    etcdPort: options.etcdBasePort ?? options.etcd,
     maxTxnOps: options.maxTxnOps,
     restoreFrom: backup?.path,
     restorePoint: backup?.pointInTimeFlag === "" ? undefined : backup?.pointInTimeFlag,

@@ -185,7 +185,7 @@ async function addNode(
   const added = await addLocalNode(context, cluster, id ?? null, options);
   const undo = context.printer.hints.rewrite(`Undo: quorate remove-node ${added.id}`);
   context.printer.line(context.printer.paint("dim", undo));
-  context.printer.document("AddNodeResult", {
+  context.printer.printJsonDocument("AddNodeResult", {
     id: added.id,
     process: processJson(cluster.node(added.id)),
     status: reportFields(added.report),

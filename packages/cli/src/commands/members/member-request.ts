@@ -77,7 +77,7 @@ export function printChange(
     printer.line(flags.dryRun && step.startsWith("votes") ? step : `${prefix} ${step}`);
   }
   if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");
-  printer.document("MemberChangeResult", changeResultJson(change, flags, result));
+  printer.printJsonDocument("MemberChangeResult", changeResultJson(change, flags, result));
 }
 
 function changeResultJson(

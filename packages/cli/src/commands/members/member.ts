@@ -76,7 +76,7 @@ async function listMembers(context: CommandContext): Promise<void> {
       `There is no leader. This list comes from ${membership.reportedBy} and may be stale.`,
     );
   }
-  printer.document("MemberList", {
+  printer.printJsonDocument("MemberList", {
     clusterId: report.clusterId,
     configurationIndex: jsonCount(membership.configurationIndex),
     toldBy: membership.reportedBy,
@@ -129,7 +129,7 @@ async function replaceLocal(
   await checkApp(cluster.file.app, safeAppCheckDepth(cluster.nodes(), nextFreeId(cluster)));
   await removeLocalNode(context, cluster, id, { ...KEEP_DATA_OPTIONS, force: flags.force });
   const added = await addLocalNode(context, cluster, null, ADD_AND_WAIT);
-  context.printer.document("ReplaceResult", { id, withId: added.id });
+  context.printer.printJsonDocument("ReplaceResult", { id, withId: added.id });
 }
 
 async function replaceMember(

@@ -17,7 +17,7 @@ async function moveLeader(context: CommandContext, target: string | undefined): 
   const moved = await sendRequest(context, { isWrite: true }, (client) => client.moveLeader(id));
   const took = formatDuration(performance.now() - began);
   context.printer.line(`✓ ${moved.leaderId} leads term ${moved.term} after ${took}.`);
-  context.printer.document("MoveLeaderResult", {
+  context.printer.printJsonDocument("MoveLeaderResult", {
     leader: moved.leaderId,
     term: jsonCount(moved.term),
   });

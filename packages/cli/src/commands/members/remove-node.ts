@@ -142,7 +142,7 @@ async function removeNode(
   await removeLocalNode(context, cluster, id, options);
   const report = await fetchReport(cluster);
   context.printer.line(`${describeFaultTolerance(report)}.`);
-  context.printer.document("RemoveNodeResult", {
+  context.printer.printJsonDocument("RemoveNodeResult", {
     id,
     purged: options.purge,
     status: reportFields(report),

@@ -182,7 +182,7 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   printer.line(
     `writes stopped for ${describeLatencies(writeStalls)} (${rounds} rounds of ${kind}, ${victim})`,
   );
-  printer.document("BenchResult", {
+  printer.printJsonDocument("BenchResult", {
     workload: "failover",
     fault: kind,
     victim,
@@ -226,7 +226,7 @@ function report(
   if (firstFailure !== null) {
     printer.note(`${failed} requests failed; first error: ${firstFailure.message}`);
   }
-  printer.document("BenchResult", {
+  printer.printJsonDocument("BenchResult", {
     workload,
     conns,
     clients,

@@ -98,8 +98,9 @@ async function checkAndPrintVerdict(
   const verdict = await checkHistoryFile(context, file, options);
   const tookMs = performance.now() - startMs;
   const { printer } = context;
-  if (printer.format === "json") printer.document("HistoryVerdict", verdictFields(verdict, tookMs));
-  else {
+  if (printer.format === "json") {
+    printer.printJsonDocument("HistoryVerdict", verdictFields(verdict, tookMs));
+  } else {
     // Imported lazily, to keep the startup of other commands fast.
     const { formatVerdict } = await import("@quorate/checker");
     printer.bytes(`${visibleLines(formatVerdict(verdict))}\n`);

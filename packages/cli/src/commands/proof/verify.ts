@@ -292,7 +292,11 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
       ? printer.paint("bad", "✗ FAILED")
       : printer.paint("good", "✓ PASSED");
     printer.line(`${resultLabel}  seed ${seed}`);
-    printer.document("VerifyResult", { ...verifyFields(report), seed, history: keptHistoryPath });
+    printer.printJsonDocument("VerifyResult", {
+      ...verifyFields(report),
+      seed,
+      history: keptHistoryPath,
+    });
     return exitCodeOf(keepsEvidence ? "checkFailed" : "done");
   } catch (error) {
     // An unexpected error gives no verdict, but the history shows what led to it.

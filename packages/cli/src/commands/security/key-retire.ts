@@ -45,7 +45,7 @@ export async function retireKey(
     ]);
   }
   const result = { isChanged: previous !== null, retired: previous?.id ?? null, users };
-  printer.document("KeyRetireResult", {
+  printer.printJsonDocument("KeyRetireResult", {
     ...keyFields({ ...file, key: keyWithoutOldCa }),
     ...result,
   });

@@ -96,7 +96,7 @@ async function create(
     "Copy it to every host, and restart the nodes one at a time with --cluster-key.",
     `quorate secure --credentials ${quoteForShell(path)} --endpoints HOST:PORT`,
   ]);
-  printer.document("KeyCreateResult", { ...keyFields(file), isChanged });
+  printer.printJsonDocument("KeyCreateResult", { ...keyFields(file), isChanged });
 }
 
 async function rotate(context: CommandContext, keyPath: string | undefined): Promise<void> {
@@ -115,7 +115,7 @@ async function rotate(context: CommandContext, keyPath: string | undefined): Pro
       : `${file.path} is already rotated: ${caSummary}. Nothing was changed.`,
   );
   printNextSteps(printer, stepsAfterRotation(file, (target?.cluster ?? null) !== null));
-  printer.document("KeyRotateResult", { ...keyFields({ ...file, key }), isChanged });
+  printer.printJsonDocument("KeyRotateResult", { ...keyFields({ ...file, key }), isChanged });
 }
 
 function stepsAfterRotation(file: KeyFile, isLocal: boolean): string[] {
@@ -206,7 +206,7 @@ function printKeyReport(
     printer,
     members === null ? [SPECIFY_CLUSTER_HINT] : nextSteps(file, members, users),
   );
-  printer.document("KeyStatus", {
+  printer.printJsonDocument("KeyStatus", {
     ...keyFields(file),
     members:
       members?.map((member) => ({

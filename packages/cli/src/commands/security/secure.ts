@@ -53,7 +53,7 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
       client.auth.change(change, { force }),
     );
   }
-  printer.document("SecureResult", {
+  printer.printJsonDocument("SecureResult", {
     isTlsRequired: wasTlsRequired || isChanged,
     isChanged,
     members: members.map((member) => ({

@@ -60,13 +60,21 @@ const ACTION_SOURCE = "quorate dash";
 
 /** Converts a local node's report to the dashboard's model. */
 export function asLocalNode(node: LocalNodeReport): LocalNode {
-  const { id, address, pid, run, dataLost } = node;
+  const { id, address, pid, latestRun, dataLost } = node;
   const state = node.state === "down" ? "stopped" : node.state;
   const starting = readStartProgress(node);
-  const exit = run?.lastExit;
+  const exit = latestRun?.lastExit;
   const killedAtField =
     exit?.reason.startsWith("SIGKILL") === true ? { killedAtMs: Date.parse(exit.at) } : {};
-  const localNode: LocalNode = { id, address, state, pid, run, dataLost, ...killedAtField };
+  const localNode: LocalNode = {
+    id,
+    address,
+    state,
+    pid,
+    run: latestRun,
+    dataLost,
+    ...killedAtField,
+  };
   return starting === null ? localNode : { ...localNode, starting };
 }
 
@@ -177,7 +185,7 @@ async function liveOptions(context: CommandContext, base: DashOptions): Promise<
     runCommand: (commandArgs, endpoints = target.endpoints) =>
       runShortcutCommand(context, { ...target, endpoints }, commandArgs),
     ...(showsGreeting
-      ? { greeting: "New here? T shows a failover, a split brain and a repair" }
+      ? { initialStatusText: "New here? T shows a failover, a split brain and a repair" }
       : {}),
   };
 }

@@ -188,7 +188,7 @@ async function doctor(context: CommandContext): Promise<number> {
         : `${printer.paint("warning", "!")} ${text}\n  do: ${printer.hints.rewrite(advice)}`,
     );
   }
-  printer.document("DoctorResult", {
+  printer.printJsonDocument("DoctorResult", {
     nodes: nodes.map(({ status, elections, eventSpanMs, ...figures }) => ({
       id: status.nodeId,
       ...figures,

@@ -38,7 +38,7 @@ function listStories({ printer }: CommandContext): void {
   if (printer.isTerminal) {
     printer.line(printer.hints.rewrite("Play one: quorate lab run split-brain"));
   }
-  printer.document("LabList", {
+  printer.printJsonDocument("LabList", {
     stories: STORIES.map(({ name, title, rule, furtherReading }) => ({
       name,
       title,
@@ -107,7 +107,7 @@ async function runStories(
     );
     results.push({ name: story.name, passed: failure === null, failure, tookMs, narration });
   }
-  printer.document("LabResult", { stories: results });
+  printer.printJsonDocument("LabResult", { stories: results });
   const failed = results.filter(({ passed }) => !passed);
   if (failed.length > 0) {
     throw new CommandError("checkFailed", `${failed.length} of ${results.length} stories failed`, {

@@ -122,7 +122,7 @@ async function record(
   const path = from ?? file ?? scratchPath;
   const recording = from === undefined ? await recordLive(context, path, flags) : null;
   const test = testPath === undefined ? null : await exportTest(context, path, testPath);
-  context.printer.document("RecordResult", { recording, test });
+  context.printer.printJsonDocument("RecordResult", { recording, test });
 }
 
 export function addRecordCommand({ program, runAction }: CommandLine): void {

@@ -40,12 +40,12 @@ export async function recordTo(
     clearTimeout(timer);
     progress.end();
   }
-  for (const [id, why] of recorder.refusals) context.printer.note(`No trace of ${id}: ${why}`);
+  for (const [id, why] of recorder.traceRefusals) context.printer.note(`No trace of ${id}: ${why}`);
   for (const { id } of report.nodes.filter((node) => relayEndpoint(node) !== null)) {
     context.printer.note(`No trace of ${id}: it needs a direct connection`);
   }
-  const { bytes, events, gaps } = recorder;
-  return { tookMs: Math.round(performance.now() - beganMs), bytes, events, gaps };
+  const { bytes, events, traceGapCount } = recorder;
+  return { tookMs: Math.round(performance.now() - beganMs), bytes, events, gaps: traceGapCount };
 }
 
 /** Runs `work` with a temporary path for a recording, which is kept only if `work` fails. */

@@ -82,7 +82,11 @@ async function writeReport(
   context.printer.line(
     `✓ Wrote ${file}, covering ${formatDuration(durationMs)}. Elections: ${run.elections.length}.`,
   );
-  context.printer.document("ReportResult", { file, durationMs, elections: run.elections.length });
+  context.printer.printJsonDocument("ReportResult", {
+    file,
+    durationMs,
+    elections: run.elections.length,
+  });
 }
 
 export function addReportCommand({ program, runAction }: CommandLine): void {
@@ -127,14 +131,14 @@ export function reportPage(run: RunSummary, episodes: readonly Episode[]): strin
   const { clusterName, startMs, atMs, cluster } = run.finalState;
   const title = escapeMarkup(`Quorate: ${clusterName}`);
   const events = cluster.feed
-    .filter((line) => line.committed === null && line.atMs >= startMs)
+    .filter((line) => line.committedRange === null && line.atMs >= startMs)
     .map((line) => ({ ...line, id: line.subject ?? CLUSTER_SUBJECT }));
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
 <title>${title}</title><style>${STYLE}</style></head><body>
 <h1>${title}</h1>
-<p>${formatDuration(atMs - startMs)}, starting ${new Date(startMs).toUTCString()}. At the end, ${cluster.report.up} of ${cluster.report.size} voters were reachable.</p>
+<p>${formatDuration(atMs - startMs)}, starting ${new Date(startMs).toUTCString()}. At the end, ${cluster.report.upVoterCount} of ${cluster.report.voterCount} voters were reachable.</p>
 <h2>Faults and roles over time</h2>
 ${legend(TIMELINE_COLOURS)}${timelineChart(run)}
 <h2>Commit latency in ms</h2>
@@ -159,10 +163,10 @@ function legend(colours: Readonly<Record<string, string>>): string {
 
 function faultSection({ faults, finalState }: RunSummary): string {
   if (faults.length === 0) return "";
-  const rows = faults.map(({ fromMs, toMs, text }) => {
+  const rows = faults.map(({ fromMs, toMs, tooltip }) => {
     const durationText =
       toMs === finalState.atMs ? "until the end" : `for ${formatDuration(toMs - fromMs)}`;
-    return `<tr><td>${formatDuration(fromMs - finalState.startMs)}</td><td>${durationText}</td><td>${escapeMarkup(text)}</td></tr>`;
+    return `<tr><td>${formatDuration(fromMs - finalState.startMs)}</td><td>${durationText}</td><td>${escapeMarkup(tooltip)}</td></tr>`;
   });
   return `<h2>Faults: ${faults.length}</h2><table>${rows.join("\n")}</table>`;
 }

@@ -45,12 +45,12 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
 }
 
 /**
- * Prints a diagnosis. `isSo`, which is also a JSON field, says whether the problem that the user
- * asked about exists.
+ * Prints a diagnosis. `problemExists`, which is also a JSON field, says whether the problem that
+ * the user asked about exists.
  */
 function printAnswer(
   { printer }: CommandContext,
-  { isSo: hasProblem, verdict, causes, facts }: Answer,
+  { problemExists: hasProblem, verdict, causes, facts }: Answer,
 ): void {
   const { paint, hints } = printer;
   const statusIcon = hasProblem
@@ -68,7 +68,7 @@ function printAnswer(
     text,
     try: hints.rewrite(remedy),
   }));
-  printer.document("WhyResult", { isSo: hasProblem, verdict, causes: causeFields, facts });
+  printer.printJsonDocument("WhyResult", { isSo: hasProblem, verdict, causes: causeFields, facts });
 }
 
 export function addWhyCommand({ program, runAction }: CommandLine): void {

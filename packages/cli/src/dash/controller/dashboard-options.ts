@@ -41,5 +41,5 @@ export interface DashboardOptions extends TaskOptions {
   readonly caption?: Caption;
   readonly traces?: Pick<LiveTraces, "frameFor">;
   /** Initial text of the status line. */
-  readonly greeting?: string;
+  readonly initialStatusText?: string;
 }

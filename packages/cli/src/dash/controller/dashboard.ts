@@ -59,8 +59,8 @@ export class Dashboard {
   readonly #rewindBuffer: RewindBuffer;
 
   constructor(options: DashboardOptions) {
-    const { replay, greeting } = options;
-    const text = replay?.warning ?? greeting;
+    const { replay, initialStatusText } = options;
+    const text = replay?.warning ?? initialStatusText;
     this.#options = options;
     this.#cluster = replay?.initialMoment.cluster ?? emptyCluster(options.nowMs());
     this.#rewindBuffer = replay?.rewindBuffer ?? new RewindBuffer(REWIND_STATES_MAX);

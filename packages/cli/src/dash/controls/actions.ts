@@ -41,11 +41,11 @@ export function whyFaultDisabled(
   const reason = whyChangesDisabled(permissions);
   if (reason !== null) return reason;
   if (row === null) return action === "killLeader" ? "there is no leader" : "no node is selected";
-  if (!permissions.hasLocalActions || row.local === null) {
+  if (!permissions.hasLocalActions || row.localNode === null) {
     return `${row.id} was not started on this machine by quorate up`;
   }
   if (action === "startOrRestart") return null;
-  return row.local.state === "stopped" ? `${row.id} is not running; r starts it` : null;
+  return row.localNode.state === "stopped" ? `${row.id} is not running; r starts it` : null;
 }
 
 /** Plans `action` for the current state of `row`. */
@@ -56,7 +56,7 @@ export function planFault(
   permissions: Permissions,
 ): ActionPlan {
   const why = whyFaultDisabled(action, row, permissions);
-  const localProcess = row?.local ?? null;
+  const localProcess = row?.localNode ?? null;
   if (why !== null || row === null || localProcess === null) {
     return { kind: "refuse", why: why ?? "no node is selected" };
   }
@@ -93,11 +93,11 @@ function askToConfirm(
 
 /** The cluster's fault tolerance without `row`: "leaves 2/3 up: tolerates no failure". */
 export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
-  const { up, size, lossesSafe } = withoutNode(report, row.id);
-  const remainingText = `leaves ${up}/${size} up`;
-  if (lossesSafe < 0) return `${remainingText}: no quorum, writes stop`;
-  if (lossesSafe === 0) return `${remainingText}: tolerates no failure`;
-  return `${remainingText}: ${lossesSafe} more ${lossesSafe === 1 ? "loss is" : "losses are"} safe`;
+  const { upVoterCount, voterCount, failureTolerance } = withoutNode(report, row.id);
+  const remainingText = `leaves ${upVoterCount}/${voterCount} up`;
+  if (failureTolerance < 0) return `${remainingText}: no quorum, writes stop`;
+  if (failureTolerance === 0) return `${remainingText}: tolerates no failure`;
+  return `${remainingText}: ${failureTolerance} more ${failureTolerance === 1 ? "loss is" : "losses are"} safe`;
 }
 
 /** Executes `fault` and describes the result. Never rejects. */

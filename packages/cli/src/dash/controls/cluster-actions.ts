@@ -61,10 +61,10 @@ export function planCommand(action: ClusterAction, context: KeyContext): ActionP
  * it hard to cause a split vote: the user must time out two nodes before either receives the
  * other's vote request.
  */
-function planTimeOut({ id, address, status, local }: NodeRow): ActionPlan {
+function planTimeOut({ id, address, status, localNode }: NodeRow): ActionPlan {
   // Do not require an up-to-date status. A node that has just restarted may already accept the
   // request, although the dashboard has not received its new status yet.
-  if (status === null || (local !== null && local.state !== "running")) {
+  if (status === null || (localNode !== null && localNode.state !== "running")) {
     return refuse(`${id} is not running, so it cannot time out`);
   }
   if (!isSlow(status)) return refuse("this key needs a slow cluster; try: quorate up --slow");
@@ -94,7 +94,7 @@ function planMembershipChange(
   id: NodeId,
   { view: { report }, permissions: { hasLocalActions } }: KeyContext,
 ): ActionPlan {
-  if (report.lossesSafe < 0) {
+  if (report.failureTolerance < 0) {
     return refuse("a membership change needs a quorum; try: quorate why no-leader");
   }
   const [voters = []] = votingGroups(report.members);

@@ -14,7 +14,7 @@ export function checkLoadAllowed({ ui, view, permissions }: KeyContext): string 
     return "the demo load runs only on a cluster started on this machine by quorate up";
   }
   // Require a running local node: if all are down, another cluster may be listening on their ports.
-  const isUp = view.rows.some(({ local }) => local?.state === "running");
+  const isUp = view.rows.some(({ localNode }) => localNode?.state === "running");
   return isUp ? null : "the demo load needs a running node; r starts the selected one";
 }
 

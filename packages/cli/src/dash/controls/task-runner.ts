@@ -9,7 +9,7 @@ export interface TaskOptions {
   /** Null if no node runs on this machine. */
   readonly localActions: LocalActions | null;
   /** Makes the election timer of the node at this address expire. */
-  readonly expireTimer?: (address: string) => Promise<void>;
+  readonly expireElectionTimer?: (address: string) => Promise<void>;
   /** Writes a key and describes the result. Never rejects. */
   readonly write: (key: string, value: string) => Promise<StatusMessage>;
   /**
@@ -93,10 +93,10 @@ export class TaskRunner {
     nodeId,
     address,
   }: Extract<Task, { kind: "timeOut" }>): Promise<void> {
-    const { expireTimer } = this.#options;
-    if (expireTimer === undefined) return;
+    const { expireElectionTimer } = this.#options;
+    if (expireElectionTimer === undefined) return;
     try {
-      await expireTimer(address);
+      await expireElectionTimer(address);
       this.#addToFeed(`made ${nodeId} time out`);
       this.#showStatus({ severity: "good", text: `made ${nodeId} time out` });
     } catch (error) {

@@ -27,11 +27,11 @@ interface NodePair {
 /** How the line between two nodes looks. */
 interface LineStyle {
   /** A line with a higher rank is drawn on top of other lines, and its label is placed first. */
-  readonly rank: number;
+  readonly zIndex: number;
   readonly stroke: Stroke;
   readonly tone: Tone;
   /** The node that an arrowhead points to. */
-  readonly towards?: SceneNode;
+  readonly arrowTarget?: SceneNode;
   /** Alternative texts for the line's label, longest first. */
   readonly labels: readonly string[];
 }
@@ -46,7 +46,7 @@ export interface Line extends LineStyle {
 const DRAW_RANKS = { idle: 0, traffic: 1, vote: 2, impaired: 3, cut: 4, oneWayCut: 5 } as const;
 
 const IDLE_STYLE: LineStyle = {
-  rank: DRAW_RANKS.idle,
+  zIndex: DRAW_RANKS.idle,
   stroke: "dotted",
   tone: "frame",
   labels: [],
@@ -62,7 +62,7 @@ const BUSY_MESSAGES_PER_SECOND = 60;
 export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] {
   const lines = pairsOf(scene).flatMap((pair) => {
     const style = styleOf(pair, scene, layout);
-    const ends = style?.towards === pair.a ? [pair.b, pair.a] : [pair.a, pair.b];
+    const ends = style?.arrowTarget === pair.a ? [pair.b, pair.a] : [pair.a, pair.b];
     const [from, to] = ends.map(({ id }) => layout.boxes.get(id));
     if (style === null || from === undefined || to === undefined) return [];
     // A message in flight between the two nodes is drawn instead of the line.
@@ -71,20 +71,20 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
     );
     return hasMessageInFlight ? [] : [{ ...style, to, path: pathBetween(from, to) }];
   });
-  lines.sort((left, right) => left.rank - right.rank);
+  lines.sort((left, right) => left.zIndex - right.zIndex);
   for (const { path, stroke, tone } of lines) drawPath(canvas, path, stroke, tone);
   return lines;
 }
 
 /** Adds arrowheads and labels where there is room. */
 export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
-  for (const { path, to, labels, tone, towards, rank } of lines.toReversed()) {
+  for (const { path, to, labels, tone, arrowTarget, zIndex } of lines.toReversed()) {
     const labelPositions = [
       ...labelPositionsOn(path),
-      ...(rank >= DRAW_RANKS.impaired ? labelPositionsBeside(path) : []),
+      ...(zIndex >= DRAW_RANKS.impaired ? labelPositionsBeside(path) : []),
     ];
     // Draw the arrowhead first, so that the label cannot take its cell.
-    if (towards !== undefined) drawGlyph(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
+    if (arrowTarget !== undefined) drawGlyph(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
     drawLabel(canvas, labelPositions, labels, tone);
   }
 }
@@ -106,7 +106,7 @@ function styleOf(pair: NodePair, scene: Scene, { regions, boxes }: Layout): Line
     // Draw no line between two sides of a partition: the divider between them represents all their
     // cut links.
     if (regionOf(a) !== regionOf(b)) return null;
-    return { rank: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
+    return { zIndex: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
   }
   const boxHeight = boxes.get(a.id)?.height ?? 0;
   return (
@@ -138,17 +138,17 @@ function faultStyle({ a, b, forward, back }: NodePair): LineStyle | null {
     const labels = [`✗ ${direction} cut`, `✗${direction}`, "✗"];
     // The arrowhead shows the direction that still works.
     return {
-      rank: DRAW_RANKS.oneWayCut,
+      zIndex: DRAW_RANKS.oneWayCut,
       stroke: "dashed",
       tone: "bad",
-      towards: cut === forward ? a : b,
+      arrowTarget: cut === forward ? a : b,
       labels,
     };
   }
   if (links.some(({ state }) => state === "down")) {
     const areBothResponsive = [a, b].every(({ role }) => role !== "unknown" && role !== "paused");
     return areBothResponsive
-      ? { rank: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
+      ? { zIndex: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
       : IDLE_STYLE;
   }
   const impairedLinks = links.filter((link) => describeImpairment(link, "") !== "");
@@ -164,11 +164,11 @@ function faultStyle({ a, b, forward, back }: NodePair): LineStyle | null {
           .map((link) => `→${link.to} ${describeImpairment(link, lossSuffix)}`)
           .join(" ");
   return {
-    rank: DRAW_RANKS.impaired,
+    zIndex: DRAW_RANKS.impaired,
     stroke: impairedLinks.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
     tone: "warning",
-    ...(forward?.isReplicating === true ? { towards: b } : {}),
-    ...(back?.isReplicating === true ? { towards: a } : {}),
+    ...(forward?.isReplicating === true ? { arrowTarget: b } : {}),
+    ...(back?.isReplicating === true ? { arrowTarget: a } : {}),
     labels: [describe(" loss"), describe(""), describeImpairment(firstImpairedLink, ""), "△"],
   };
 }
@@ -187,7 +187,7 @@ function voteStyle({ a, b }: NodePair): LineStyle | null {
   );
   if (candidate === undefined) return null;
   const labels = [candidate.role === "preCandidate" ? "pre-vote" : "vote", "■"];
-  return { rank: DRAW_RANKS.vote, stroke: "solid", tone: "good", towards: candidate, labels };
+  return { zIndex: DRAW_RANKS.vote, stroke: "solid", tone: "good", arrowTarget: candidate, labels };
 }
 
 function trafficStyle({ a, b, forward, back }: NodePair, boxHeight: number): LineStyle | null {
@@ -198,14 +198,14 @@ function trafficStyle({ a, b, forward, back }: NodePair, boxHeight: number): Lin
   const [sender, towards] = link === forward ? [a, b] : [b, a];
   const stroke = rateOf(link) >= BUSY_MESSAGES_PER_SECOND ? "thick" : "solid";
   if (link.isReplicating !== true) {
-    return { rank: DRAW_RANKS.traffic, stroke, tone: "dim", labels: [] };
+    return { zIndex: DRAW_RANKS.traffic, stroke, tone: "dim", labels: [] };
   }
   const tone = sender.role === "leader" ? "good" : "warning";
   return {
-    rank: DRAW_RANKS.traffic,
+    zIndex: DRAW_RANKS.traffic,
     stroke,
     tone,
-    towards,
+    arrowTarget: towards,
     labels: trafficLabels(link, boxHeight),
   };
 }

@@ -49,7 +49,7 @@ function toSceneNode(row: NodeRow, view: ClusterView, isFocused: boolean): Scene
   const baseNode = {
     id: row.id,
     role,
-    member: membershipOf(view.report.members.find(({ id }) => id === row.id)),
+    membership: membershipOf(view.report.members.find(({ id }) => id === row.id)),
     term: row.status?.currentTerm ?? null,
     lastIndex: row.status?.lastLogIndex ?? null,
     commitIndex: row.status?.commitIndex ?? null,
@@ -91,7 +91,7 @@ function noteOf(row: NodeRow, role: SceneNode["role"]): string | null {
   return status.storageState === "ok" ? null : `disk ${status.storageState}`;
 }
 
-function membershipOf(member: MemberStatus | undefined): SceneNode["member"] {
+function membershipOf(member: MemberStatus | undefined): SceneNode["membership"] {
   if (member === undefined) return "voter";
   if (member.incoming === true) return "joining";
   if (member.role === "voter") return "voter";

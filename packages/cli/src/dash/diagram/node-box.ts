@@ -11,7 +11,7 @@ interface RoleStyle {
   readonly labels: readonly string[];
   readonly tone: Tone;
   /** Six box-drawing characters: the four corners, then the horizontal and the vertical edge. */
-  readonly frame: string;
+  readonly borderCharacters: string;
 }
 
 const ROUNDED_FRAME = "╭╮╰╯─│";
@@ -19,25 +19,30 @@ const DOUBLE_FRAME = "╔╗╚╝═║";
 const DASHED_FRAME = "╭╮╰╯╌╎";
 
 const ROLE_STYLES: Readonly<Record<SceneNode["role"], RoleStyle>> = {
-  leader: { glyph: "★", labels: ["LEADER"], tone: "leader", frame: DOUBLE_FRAME },
+  leader: { glyph: "★", labels: ["LEADER"], tone: "leader", borderCharacters: DOUBLE_FRAME },
   deposedLeader: {
     glyph: "☆",
     labels: ["deposed LEADER", "old LEADER", "LEADER"],
     tone: "bad",
-    frame: DOUBLE_FRAME,
+    borderCharacters: DOUBLE_FRAME,
   },
-  follower: { glyph: "●", labels: ["follower"], tone: "plain", frame: ROUNDED_FRAME },
+  follower: { glyph: "●", labels: ["follower"], tone: "plain", borderCharacters: ROUNDED_FRAME },
   preCandidate: {
     glyph: "◔",
     labels: ["pre-candidate", "pre-vote", "pre"],
     tone: "warning",
-    frame: ROUNDED_FRAME,
+    borderCharacters: ROUNDED_FRAME,
   },
-  candidate: { glyph: "◐", labels: ["candidate", "cand"], tone: "warning", frame: ROUNDED_FRAME },
-  killed: { glyph: "✗", labels: ["killed"], tone: "bad", frame: DASHED_FRAME },
-  down: { glyph: "✗", labels: ["down"], tone: "bad", frame: DASHED_FRAME },
-  paused: { glyph: "‖", labels: ["paused"], tone: "warning", frame: DASHED_FRAME },
-  unknown: { glyph: "?", labels: ["unknown"], tone: "dim", frame: DASHED_FRAME },
+  candidate: {
+    glyph: "◐",
+    labels: ["candidate", "cand"],
+    tone: "warning",
+    borderCharacters: ROUNDED_FRAME,
+  },
+  killed: { glyph: "✗", labels: ["killed"], tone: "bad", borderCharacters: DASHED_FRAME },
+  down: { glyph: "✗", labels: ["down"], tone: "bad", borderCharacters: DASHED_FRAME },
+  paused: { glyph: "‖", labels: ["paused"], tone: "warning", borderCharacters: DASHED_FRAME },
+  unknown: { glyph: "?", labels: ["unknown"], tone: "dim", borderCharacters: DASHED_FRAME },
 };
 
 const MEMBER_GLYPHS = { voter: "●", learner: "◇", joining: "+", leaving: "-" } as const;
@@ -49,9 +54,9 @@ const TIMER_LEVEL_GLYPHS = "▁▂▃▄▅▆▇";
 /** Draws a node with as much detail as `rect` has room for. */
 export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   if (rect.height < 3) return drawFramelessNode(canvas, node, rect);
-  const { frame, tone } = ROLE_STYLES[node.role];
+  const { borderCharacters, tone } = ROLE_STYLES[node.role];
   const borderTone = tone === "plain" ? (node.isFocused ? "accent" : "dim") : tone;
-  drawFrame(canvas, rect, frame, borderTone);
+  drawFrame(canvas, rect, borderCharacters, borderTone);
   drawTitle(canvas, node, rect);
   if (node.internals !== undefined) return drawSlowModeDetails(canvas, node, node.internals, rect);
   const margin = rect.width >= 18 ? 2 : 1;
@@ -61,7 +66,7 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
     writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
   }
   const shownTexts = body.flat().map(([text]) => text);
-  const footerText = [node.member === "voter" ? null : node.member, node.note].find(
+  const footerText = [node.membership === "voter" ? null : node.membership, node.note].find(
     (text) =>
       text !== null &&
       text.length <= rect.width - 4 &&
@@ -102,7 +107,7 @@ function drawSlowModeDetails(
 
 /** A bar that shows the time left until the node's election timeout, in slow mode. */
 export function slowModeTimerBar({ internals }: SceneNode, width: number): Span[] {
-  const timer = internals?.timer ?? null;
+  const timer = internals?.electionTimer ?? null;
   if (timer === null) return [];
   const remainingFraction = Math.min(1, Math.max(0, timer.leftMs / timer.longestMs));
   const bar = "━".repeat(Math.ceil(remainingFraction * (width - 5)));
@@ -165,9 +170,9 @@ function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void
  * outdated.
  */
 export function termStyle({ role, term }: SceneNode): CellStyle {
-  const { frame } = ROLE_STYLES[role];
-  if (term === null || frame === DASHED_FRAME) return "dim";
-  return { term, fill: frame === DOUBLE_FRAME ? "solid" : "open" };
+  const { borderCharacters } = ROLE_STYLES[role];
+  if (term === null || borderCharacters === DASHED_FRAME) return "dim";
+  return { term, fill: borderCharacters === DOUBLE_FRAME ? "solid" : "open" };
 }
 
 function bodyRows(node: SceneNode, width: number, rows: number): (readonly Span[])[] {
@@ -180,8 +185,8 @@ function bodyRows(node: SceneNode, width: number, rows: number): (readonly Span[
 
 export function roleSpans(node: SceneNode, width: number, showsVoteCount: boolean): Span[] {
   const { glyph, labels, tone } = ROLE_STYLES[node.role];
-  if (node.role === "follower" && node.member !== "voter") {
-    return [[`${MEMBER_GLYPHS[node.member]} ${node.member}`, tone]];
+  if (node.role === "follower" && node.membership !== "voter") {
+    return [[`${MEMBER_GLYPHS[node.membership]} ${node.membership}`, tone]];
   }
   const tally = showsVoteCount && node.votes !== null ? ` ${formatVoteCount(node.votes)}` : "";
   const texts = labels.map((word) => `${glyph} ${word}${tally}`);
@@ -235,7 +240,7 @@ function timerSpans({ electionTimer }: SceneNode, width: number, elapsedStyle: C
 function drawFramelessNode(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect): void {
   const { glyph, tone } = ROLE_STYLES[node.role];
   const term = node.term === null ? "" : `T${compactCount(node.term, 3)}`;
-  const shownGlyph = node.role === "follower" ? MEMBER_GLYPHS[node.member] : glyph;
+  const shownGlyph = node.role === "follower" ? MEMBER_GLYPHS[node.membership] : glyph;
   const name = shortenName(node, width - term.length - 3);
   const level = Math.round(Math.min(1, Math.max(0, node.electionTimer ?? 0)) * 6);
   const isLow = (node.electionTimer ?? 1) < TIMER_WARNING_FRACTION;

@@ -41,7 +41,12 @@ type EntryLookup = (index: number, term: number) => DescribedEntry | undefined;
 export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntry {
   const { index, term } = stored;
   const entry = entryAt(index, term);
-  const unlabelledEntry = { index, term, name: null, stage: stageOf(stored, entry?.outcome) };
+  const unlabelledEntry = {
+    index,
+    term,
+    commandText: null,
+    stage: stageOf(stored, entry?.outcome),
+  };
   if (entry === undefined || FILLER_ENTRY_PATTERN.test(entry.text)) {
     return { ...unlabelledEntry, kind: "bare" };
   }
@@ -53,10 +58,10 @@ export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntr
     return { ...unlabelledEntry, kind };
   }
   if (isBookkeeping(entry)) return unlabelledEntry;
-  const name =
+  const commandText =
     LABEL_CACHE.get(entry) ?? truncate(printable(text.replace(/^put /u, "")), LABEL_MAX_COLUMNS);
-  LABEL_CACHE.set(entry, name);
-  return { ...unlabelledEntry, name };
+  LABEL_CACHE.set(entry, commandText);
+  return { ...unlabelledEntry, commandText };
 }
 
 function followsJointConfiguration(stored: StoredEntry, entryAt: EntryLookup): boolean {

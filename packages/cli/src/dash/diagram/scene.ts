@@ -16,7 +16,10 @@ export interface Scene {
    */
   readonly isAnimated?: boolean;
   /** The old and the new voters, while the newest leader is in a joint configuration (Raft §6). */
-  readonly joint?: { readonly old: readonly NodeId[]; readonly new: readonly NodeId[] } | null;
+  readonly jointConfig?: {
+    readonly old: readonly NodeId[];
+    readonly new: readonly NodeId[];
+  } | null;
 }
 
 /** A node. Values that it did not report are null. */
@@ -34,7 +37,7 @@ export interface SceneNode {
     | "paused"
     | "unknown";
   /** `joining` and `leaving`: a voter in only one half of a joint configuration (Raft §6). */
-  readonly member: "voter" | "learner" | "joining" | "leaving";
+  readonly membership: "voter" | "learner" | "joining" | "leaving";
   readonly term: number | null;
   readonly votedFor: NodeId | null;
   /**
@@ -78,7 +81,7 @@ export interface NodeInternals {
    * longest possible timeout. All nodes use that scale, so the one with the shortest bar times out
    * first.
    */
-  readonly timer: { readonly leftMs: number; readonly longestMs: number } | null;
+  readonly electionTimer: { readonly leftMs: number; readonly longestMs: number } | null;
   readonly tally: Tally | null;
 }
 
@@ -107,7 +110,7 @@ export interface SceneEntry {
   readonly index: number;
   readonly term: number;
   /** A user's command, such as `x=1`. Null for any other entry. */
-  readonly name: string | null;
+  readonly commandText: string | null;
   /**
    * The kind of an entry that is not a user's command. Absent for internal entries, such as session
    * keep-alives.

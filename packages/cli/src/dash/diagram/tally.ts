@@ -27,7 +27,7 @@ function majorityText({ count, needed }: QuorumCount): string {
  * The wordings of one node's progress towards a majority, longest first. `tally.of` names what is
  * counted. `joint` lists the old and new voters during a joint configuration.
  */
-export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[][] {
+export function tallyVariants(tally: Tally, joint: Scene["jointConfig"] = null): Span[][] {
   const { count, counted, inNewConfig, index } = tally;
   const subject =
     counted === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
@@ -85,13 +85,13 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
  * there is no progress to show and the configuration is joint, the line lists the old and new
  * voters instead.
  */
-export function tallyLineVariants({ nodes, joint = null }: Scene): Span[][] {
+export function tallyLineVariants({ nodes, jointConfig = null }: Scene): Span[][] {
   const nodeTallies = nodes.flatMap(({ id, internals }) => {
     const tally = internals?.tally ?? null;
-    return tally === null ? [] : [{ id, variants: tallyVariants(tally, joint) }];
+    return tally === null ? [] : [{ id, variants: tallyVariants(tally, jointConfig) }];
   });
-  if (nodeTallies.length === 0 && joint !== null) {
-    const voterSetsText = `C_old (${joint.old.join(" ")}) and C_new (${joint.new.join(" ")})`;
+  if (nodeTallies.length === 0 && jointConfig !== null) {
+    const voterSetsText = `C_old (${jointConfig.old.join(" ")}) and C_new (${jointConfig.new.join(" ")})`;
     return [
       [[`joint: needs majorities of ${voterSetsText}`, "bold"]],
       [[`joint: ${voterSetsText}`, "bold"]],

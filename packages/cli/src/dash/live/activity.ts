@@ -33,12 +33,15 @@ export interface Activity {
  * leaves the node's state unchanged.
  */
 export function isIdleHeartbeat(event: TraceEvent): boolean {
-  const { before, after, detail, detailBefore, previous } = event;
+  const { before, after, detail, detailBefore, previousMessage } = event;
   // Each heartbeat carries a round number, with which the leader confirms ReadIndex reads. A
   // changed number matters only if a read is waiting for it; otherwise the heartbeat still counts
   // as a repeat. Only the leader's events show whether a read is waiting.
   const hasPendingRead = (detail?.readRound ?? detailBefore?.readRound ?? null) !== null;
-  if (!isMessageEvent(event) || !repeatsPrevious(event.fact.message, previous, hasPendingRead)) {
+  if (
+    !isMessageEvent(event) ||
+    !repeatsPrevious(event.fact.message, previousMessage, hasPendingRead)
+  ) {
     return false;
   }
   return (

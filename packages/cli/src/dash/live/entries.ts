@@ -23,7 +23,13 @@ function toSceneEntry(
   if (kind === "command") {
     return sceneEntry(stored, (...indexAndTerm) => entryAt(...indexAndTerm, nodeId));
   }
-  return { index, term, kind, name: null, stage: stored.isCommitted ? "committed" : "stored" };
+  return {
+    index,
+    term,
+    kind,
+    commandText: null,
+    stage: stored.isCommitted ? "committed" : "stored",
+  };
 }
 
 export function sceneLog(
@@ -51,8 +57,8 @@ export function userVisibleEntries(
 ): NamedEntry[] {
   return entries.flatMap((entry): NamedEntry[] => {
     const { index, term } = entry;
-    const { name, kind } = toSceneEntry(entry, activity);
-    if (name !== null) return [{ ...entry, name, isWrite: true }];
+    const { commandText, kind } = toSceneEntry(entry, activity);
+    if (commandText !== null) return [{ ...entry, name: commandText, isWrite: true }];
     if (kind === "joint") return [{ ...entry, name: "C_old,new", isWrite: false }];
     if (kind === "new") return [{ ...entry, name: "C_new", isWrite: false }];
     /**

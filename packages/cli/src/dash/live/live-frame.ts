@@ -13,7 +13,7 @@ export interface LiveFrame {
   /** The caption, which tells the user what is happening and why. */
   readonly sentence: string;
   /** Tells the user why a running node's messages cannot be shown. Null if none are missing. */
-  readonly problem: string | null;
+  readonly missingMessagesNotice: string | null;
   /** Whether the logs should be drawn, because an entry or a snapshot is being replicated. */
   readonly needsLogs: boolean;
 }
@@ -25,7 +25,7 @@ export function buildLiveFrame(activity: Activity, observed: ObservedFacts): Liv
   return {
     scene,
     sentence: chooseSentence(context, scene),
-    problem: activity.missingMessagesNotice,
+    missingMessagesNotice: activity.missingMessagesNotice,
     needsLogs: needsLogs(context),
   };
 }

@@ -69,8 +69,8 @@ function appendLabels(
     const isRoutine = isBookkeeping(entriesBetween(event, prevLogIndex, lastIndex), term, context);
     return { label: `AppendEntries ${range}`, shortLabel: `entries ${range}`, isRoutine };
   }
-  // The entry is looked up in this node's log, so check its term too: a node that rejected the
-  // message may have a different entry at that index.
+  // The entry is looked up in this node's log, so check the entry's term too. A node that rejected
+  // the message may have a different entry at that index.
   const sentEntries = entriesBetween(event, prevLogIndex, lastIndex).filter(
     (entry) => entry.term === lastTerm,
   );
@@ -89,13 +89,13 @@ function heartbeatLabels(
   event: TraceEvent,
   context: LiveContext,
 ): Labels {
-  const { previous, detail, fact } = event;
-  if (fact.kind === "send" && previous?.type === "AppendEntries") {
-    if (message.round > previous.round && readIndexConfirmers(detail, context) !== null) {
+  const { previousMessage, detail, fact } = event;
+  if (fact.kind === "send" && previousMessage?.type === "AppendEntries") {
+    if (message.round > previousMessage.round && readIndexConfirmers(detail, context) !== null) {
       return nonRoutineLabels("heartbeat: still leader?", "still leader?");
     }
     const lastNewlyCommitted = userVisibleEntries(
-      entriesBetween(event, previous.leaderCommit, message.leaderCommit),
+      entriesBetween(event, previousMessage.leaderCommit, message.leaderCommit),
       context,
     ).at(-1);
     if (lastNewlyCommitted !== undefined) {
@@ -120,9 +120,11 @@ function successLabels(
   if (stored.length > 0 && !isBookkeeping(stored, reply.term, context)) {
     return nonRoutineLabels(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
   }
-  const { previous } = event;
+  const { previousMessage } = event;
   const confirmsReadRound =
-    previous?.type === reply.type && round > previous.round && isReadRound(reply, context);
+    previousMessage?.type === reply.type &&
+    round > previousMessage.round &&
+    isReadRound(reply, context);
   if (confirmsReadRound) return nonRoutineLabels("confirmed");
   const latestPeerEvent = context.events.findLast(
     ({ nodeId, atMs }) => nodeId === event.fact.peer && atMs <= event.atMs,

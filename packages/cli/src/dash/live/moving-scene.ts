@@ -45,14 +45,14 @@ export function animatedScene(context: LiveContext): Scene {
     messages: [...clientArrows, ...messagesInFlight(context)],
     hasClient: clientArrows.length > 0,
     isAnimated: true,
-    joint: isJoint ? { old: votersOutgoing, new: voters } : null,
+    jointConfig: isJoint ? { old: votersOutgoing, new: voters } : null,
   };
 }
 
 function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
-  const { id, unavailableReason, reported } = node;
+  const { id, unavailableReason, nodeFromStatus } = node;
   const { stateByNode, configuration, selectedId } = context;
-  const state = stateByNode.get(id)?.after ?? reported ?? UNKNOWN_RAFT_STATE;
+  const state = stateByNode.get(id)?.after ?? nodeFromStatus ?? UNKNOWN_RAFT_STATE;
   const { term, lastIndex, commitIndex } = state;
   const role =
     unavailableReason ??
@@ -61,16 +61,18 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
       : state.role);
   const { votedFor, votes } = unavailableReason === null ? state : UNKNOWN_RAFT_STATE;
   const internals = nodeInternals(node, commitIndex, context);
-  const { timer } = internals;
+  const { electionTimer } = internals;
   return {
     id,
     role,
-    member:
-      configuration === null ? (reported?.member ?? "voter") : membershipOf(id, configuration),
+    membership:
+      configuration === null
+        ? (nodeFromStatus?.membership ?? "voter")
+        : membershipOf(id, configuration),
     term,
     votedFor,
     votes,
-    electionTimer: timer === null ? null : timer.leftMs / timer.longestMs,
+    electionTimer: electionTimer === null ? null : electionTimer.leftMs / electionTimer.longestMs,
     lastIndex,
     commitIndex,
     note: role === "deposedLeader" ? "outdated" : noteOf(node, context),
@@ -92,7 +94,10 @@ function hasLaterTermHadLeader(term: number | null, { stateByNode }: LiveContext
   });
 }
 
-function membershipOf(id: NodeId, { voters, votersOutgoing }: Configuration): SceneNode["member"] {
+function membershipOf(
+  id: NodeId,
+  { voters, votersOutgoing }: Configuration,
+): SceneNode["membership"] {
   if (!voters.includes(id)) return votersOutgoing.includes(id) ? "leaving" : "learner";
   return votersOutgoing.length === 0 || votersOutgoing.includes(id) ? "voter" : "joining";
 }
@@ -116,9 +121,9 @@ function nodeInternals(
   commitIndex: number | null,
   context: LiveContext,
 ): NodeInternals {
-  const { id, unavailableReason, timer = null, reportedLog = NO_LOG } = node;
+  const { id, unavailableReason, timer = null, logFromStatus = NO_LOG } = node;
   const state = context.stateByNode.get(id);
-  const logTail = state?.detail ?? reportedLog;
+  const logTail = state?.detail ?? logFromStatus;
   // One input to the Raft core can produce several trace events. `state.after` is the state after
   // the event being shown, but `state.detail` has the log after the last of those events. Drop the
   // entries that the later events appended.
@@ -127,11 +132,11 @@ function nodeInternals(
     ({ index }) => index <= lastIndex,
   );
   const durableState = { log, snapshot: logTail.snapshot };
-  if (unavailableReason !== null) return { ...durableState, timer: null, tally: null };
-  if (state === undefined) return { ...durableState, timer, tally: null };
+  if (unavailableReason !== null) return { ...durableState, electionTimer: null, tally: null };
+  if (state === undefined) return { ...durableState, electionTimer: timer, tally: null };
   const tally = tallyOf(state, context);
-  if (state.after.role !== "leader") return { ...durableState, timer, tally };
+  if (state.after.role !== "leader") return { ...durableState, electionTimer: timer, tally };
   const followers = state.detail?.peers.filter(({ isDeparting }) => !isDeparting);
   const nextIndex = new Map(followers?.map((peer) => [peer.id, peer.nextIndex]));
-  return { ...durableState, timer: null, tally, nextIndex };
+  return { ...durableState, electionTimer: null, tally, nextIndex };
 }

@@ -34,17 +34,17 @@ export interface ObservedNode {
   /** Why the node is unavailable. Null if it is running and replies. */
   readonly unavailableReason: (typeof UNAVAILABLE_REASONS)[number] | null;
   readonly note?: string | null;
-  readonly timer?: NodeInternals["timer"];
+  readonly timer?: NodeInternals["electionTimer"];
   /**
    * The node as the cluster diagram would draw it from its status reply alone. Used only if the
    * node has no event trace.
    */
-  readonly reported?: SceneNode;
+  readonly nodeFromStatus?: SceneNode;
   /**
    * The end of the node's log, according to its status reply. Used only if the node has no event
    * trace.
    */
-  readonly reportedLog?: LogTail;
+  readonly logFromStatus?: LogTail;
 }
 
 export function observedFacts(view: ClusterView, selectedId: NodeId | null): ObservedFacts {
@@ -58,21 +58,21 @@ export function observedFacts(view: ClusterView, selectedId: NodeId | null): Obs
   };
 }
 
-function observedNode(reported: SceneNode, row: NodeRow | undefined): ObservedNode {
-  const { id, role, electionTimer } = reported;
+function observedNode(nodeFromStatus: SceneNode, row: NodeRow | undefined): ObservedNode {
+  const { id, role, electionTimer } = nodeFromStatus;
   const unavailableReason = UNAVAILABLE_REASONS.find((one) => one === role) ?? null;
   const node = {
     id,
     unavailableReason,
-    reported,
-    note: role === "deposedLeader" ? null : reported.note,
+    nodeFromStatus,
+    note: role === "deposedLeader" ? null : nodeFromStatus.note,
   };
   const status = row?.status ?? null;
   if (status === null) return node;
   const leftMs = (electionTimer ?? 0) * (status.electionTimerMs ?? 0);
   const hasTimer = electionTimer !== null && isSlow(status);
   const timer = hasTimer ? { leftMs, longestMs: 2 * status.electionTimeoutMs } : null;
-  return { ...node, timer, reportedLog: logEndFromStatus(status) };
+  return { ...node, timer, logFromStatus: logEndFromStatus(status) };
 }
 
 /**

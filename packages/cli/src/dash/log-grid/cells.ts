@@ -36,8 +36,8 @@ export const OMITTED_ENTRIES_CELL: Cell = { text: "…", style: "dim", legendSym
 const UNKNOWN_ENTRY_CELL: Cell = { text: "?", style: "dim", legendSymbols: ["unknown"] };
 
 /** Whether the entry is a user's command or a step of a membership change. */
-export function isCommandOrMemberChange({ name, kind }: SceneEntry): boolean {
-  return name !== null || kind === "joint" || kind === "new";
+export function isCommandOrMemberChange({ commandText, kind }: SceneEntry): boolean {
+  return commandText !== null || kind === "joint" || kind === "new";
 }
 
 export function entryCell(log: GridLog, index: number, detail: Detail): Cell {
@@ -63,10 +63,10 @@ type Label = readonly [text: string, ...legendSymbols: LegendSymbolId[]];
 
 const NO_LABEL: Label = [""];
 
-function labelOf({ name, kind = "bare", stage }: SceneEntry, isCommitted: boolean): Label {
-  const text = name ?? KIND_LABELS[kind];
+function labelOf({ commandText, kind = "bare", stage }: SceneEntry, isCommitted: boolean): Label {
+  const text = commandText ?? KIND_LABELS[kind];
   if (text === null) return NO_LABEL;
   if (!isCommitted) return [` (${text})`, "uncommitted"];
-  if (name === null || stage === "stored" || stage === "committed") return [` ${text}`];
+  if (commandText === null || stage === "stored" || stage === "committed") return [` ${text}`];
   return [` ${text}${OUTCOME_SUFFIXES[stage]}`, stage];
 }

@@ -86,7 +86,7 @@ function entryIn(node: SceneNode, index: number): SceneEntry | null {
   if (internals !== undefined) return internals.log[index - (internals.log[0]?.index ?? 0)] ?? null;
   const term = reportedTermAt({ lastLogIndex: lastIndex ?? 0, logTail }, index);
   const stage = index <= (commitIndex ?? 0) ? "committed" : "stored";
-  return term === null ? null : { index, term, name: null, kind: "bare", stage };
+  return term === null ? null : { index, term, commandText: null, kind: "bare", stage };
 }
 
 export function logsFromStatuses(rows: readonly NodeRow[], scale: LogScale): GridLog[] {

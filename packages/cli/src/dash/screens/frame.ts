@@ -84,7 +84,7 @@ function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly
 function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view } = model;
   if (hasLivePage(model)) return livePage(model, size, paint);
-  const hasStatus = view.rows.some((row) => row.status !== null || row.local !== null);
+  const hasStatus = view.rows.some((row) => row.status !== null || row.localNode !== null);
   return view.health === "unreachable" && !hasStatus
     ? unreachablePage(model, size, paint)
     : nodesPage(model, size, paint);
@@ -182,7 +182,9 @@ function votesText(votes: number): string {
 
 /** The highest commit index in the event feed, which can be ahead of the leader's last status. */
 function feedCommitIndex({ view }: ScreenModel): number {
-  return view.feed.findLast(({ committed }) => committed !== null)?.committed?.to ?? 0;
+  return (
+    view.feed.findLast(({ committedRange }) => committedRange !== null)?.committedRange?.to ?? 0
+  );
 }
 
 /** The last lines of every screen: the status line, the tabs and the keyboard shortcuts. */

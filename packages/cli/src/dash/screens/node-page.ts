@@ -28,12 +28,12 @@ export function nodePage(
   };
   if (status === null) {
     return panel(heading, { columns, rows }, paint, (contentSize) => [
-      noteLine(selected.note ?? "no status received", contentSize.columns),
+      noteLine(selected.unavailabilityNote ?? "no status received", contentSize.columns),
     ]);
   }
   const details = [
     ...detailLines(status, view),
-    ...(selected.note === null ? [] : [`contact ${selected.note}`]),
+    ...(selected.unavailabilityNote === null ? [] : [`contact ${selected.unavailabilityNote}`]),
   ]
     .map((text) => noteLine(` ${text}`, columns - 2))
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));

@@ -263,11 +263,11 @@ function lastLinesKeepingElection(
  * "(+N similar)".
  */
 function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
-  const lastCommit = feed.findLast(({ committed }) => committed !== null);
+  const lastCommit = feed.findLast(({ committedRange }) => committedRange !== null);
   const shown: { readonly line: FeedLine; similarCount: number }[] = [];
   const bursts = new Map<string, (typeof shown)[number]>();
   for (const line of feed) {
-    if (line.committed !== null && line !== lastCommit) continue;
+    if (line.committedRange !== null && line !== lastCommit) continue;
     const key = burstKey(line);
     const burst = key === null ? undefined : bursts.get(key);
     if (burst !== undefined && line.atMs - burst.line.atMs < BURST_WINDOW_MS) {

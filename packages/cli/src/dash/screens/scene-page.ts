@@ -15,7 +15,7 @@ interface NarratedScene {
   readonly scene: Scene;
   readonly sentence: string;
   /** Why a part of the scene is missing. */
-  readonly problem?: string | null;
+  readonly missingMessagesNotice?: string | null;
   /**
    * Decides what to show if the logs and the ring diagram of nodes do not both fit. True keeps the
    * logs, and false keeps the diagram.
@@ -31,7 +31,7 @@ const RESERVED_SENTENCE_LENGTH = 230;
 
 /** Draws the scene with its explanatory sentence underneath, in exactly `size.rows` lines. */
 export function sceneLines(
-  { scene, sentence, problem = null, needsLogs = true }: NarratedScene,
+  { scene, sentence, missingMessagesNotice = null, needsLogs = true }: NarratedScene,
   size: ScreenSize,
   paint: Paint,
 ): string[] {
@@ -40,7 +40,9 @@ export function sceneLines(
     ...wrapWords([printable(sentence)], { columns, rows: Infinity }).map((line) =>
       paint.tone("bold", ` ${line}`),
     ),
-    ...(problem === null ? [] : [paint.tone("warning", noteLine(problem, size.columns))]),
+    ...(missingMessagesNotice === null
+      ? []
+      : [paint.tone("warning", noteLine(missingMessagesNotice, size.columns))]),
   ];
   const maxTextRows = Math.max(2, size.rows - sceneLogsHeight(scene, 1) + 1);
   const reservedTextRows = Math.min(maxTextRows - 1, Math.ceil(RESERVED_SENTENCE_LENGTH / columns));

@@ -34,7 +34,10 @@ export function episodeScene(episode: Episode, stepIndex: number, progress: numb
   );
   return {
     nodes: episode.nodes.map((id) => {
-      const [state, isDown] = [states.get(id), currentStep?.down?.includes(id) === true];
+      const [state, isDown] = [
+        states.get(id),
+        currentStep?.presumedDeadLeaders?.includes(id) === true,
+      ];
       const appearance =
         state === undefined || isDown
           ? absentNodeAppearance(episode.unavailableNodes?.get(id), isDown)
@@ -70,7 +73,7 @@ function absentNodeAppearance(
 ): NodeAppearance {
   const { term = null, lastIndex = null, commitIndex = null, condition } = absence ?? {};
   const logFields = { term, lastIndex, commitIndex, prefersLogToNote: term !== null };
-  const lastKnown = { ...logFields, member: "voter", votedFor: null, votes: null } as const;
+  const lastKnown = { ...logFields, membership: "voter", votedFor: null, votes: null } as const;
   const note = term === null ? "no trace" : "last reported";
   if (condition === "killed") return { ...lastKnown, role: condition, note };
   if (isDown || condition === "down") return { ...lastKnown, role: "down", note };
@@ -82,7 +85,7 @@ function tracedNodeAppearance(state: NodeSnapshot, leaderTerm: number): NodeAppe
   const { role, term, votedFor, votes, lastIndex, commitIndex } = state;
   return {
     role: role === "leader" && term < leaderTerm ? "deposedLeader" : role,
-    member: state.isVoter ? "voter" : "learner",
+    membership: state.isVoter ? "voter" : "learner",
     term,
     votedFor,
     votes,

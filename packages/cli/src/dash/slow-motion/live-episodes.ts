@@ -60,8 +60,8 @@ export class LiveEpisodes implements EpisodeSource {
 
   /**
    * Call whenever the cluster's state changes. Reads the traces of each new election promptly,
-   * because they may be gone later: a node that took part may stop, and a busy node of an older
-   * release soon discards that part of its trace.
+   * before they can be lost. A node that took part in the election may stop, and a busy node of an
+   * older release soon discards the election from its trace.
    */
   onClusterChange(): void {
     this.#resetIfClusterReplaced();

@@ -163,8 +163,11 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
  * Draws one step: its message arrows, or a dot on its node. If the sender's role changes, the new
  * role is drawn above the arrows. Other nodes' new roles are drawn below the arrows.
  */
-function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep): readonly Row[] {
-  const roleChangeRows = (shown: SequenceStep["changes"]): Row[] => {
+function stepRows(
+  layout: Layout,
+  { arrows, roleOrTermChanges, lane, step }: SequenceStep,
+): readonly Row[] {
+  const roleChangeRows = (shown: SequenceStep["roleOrTermChanges"]): Row[] => {
     const row = lifelinesRow(layout);
     for (const { lane: at, state } of shown) {
       const text = shortRole(state, shown.length > 1 ? layout.laneWidth - 2 : Infinity);
@@ -175,12 +178,12 @@ function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep)
   const [arrow] = arrows;
   if (arrow !== undefined) {
     return [
-      ...roleChangeRows(changes.filter((change) => change.lane === arrow.from)),
+      ...roleChangeRows(roleOrTermChanges.filter((change) => change.lane === arrow.from)),
       ...arrows.map((one) => arrowRow(layout, one)),
-      ...roleChangeRows(changes.filter((change) => change.lane !== arrow.from)),
+      ...roleChangeRows(roleOrTermChanges.filter((change) => change.lane !== arrow.from)),
     ];
   }
-  if (changes.length > 0) return roleChangeRows(changes);
+  if (roleOrTermChanges.length > 0) return roleChangeRows(roleOrTermChanges);
   const row = lifelinesRow(layout);
   const column = columnOf(layout, lane);
   row.put(column, "●", "plain");

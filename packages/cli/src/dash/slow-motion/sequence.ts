@@ -28,7 +28,7 @@ export interface SequenceStep {
   /** The step's messages, each with the lane numbers of its sender and receiver. */
   readonly arrows: readonly Arrow[];
   /** The nodes whose role or term the step changes. */
-  readonly changes: readonly { readonly lane: number; readonly state: NodeSnapshot }[];
+  readonly roleOrTermChanges: readonly { readonly lane: number; readonly state: NodeSnapshot }[];
 }
 
 type Message = NonNullable<Step["message"]>;
@@ -55,7 +55,7 @@ export function buildSequence(episode: Episode): {
       arrows: messagesOf(step)
         .map((one) => ({ ...one, from: ids.indexOf(one.from), to: ids.indexOf(one.to) }))
         .filter(({ from, to }) => from >= 0 && to >= 0 && from !== to),
-      changes: [...step.states]
+      roleOrTermChanges: [...step.states]
         .filter(([id, { role, term }]) => {
           const old = before.get(id);
           return ids.includes(id) && (old?.role !== role || old.term !== term);

@@ -31,7 +31,7 @@ function summary({ report, rows, health, noLeaderForMs }: ClusterView): string {
   const commit = Math.max(0, ...rows.map((row) => row.status?.commitIndex ?? 0));
   const noQuorumNote = health === "noQuorum" ? ` (no quorum: ${report.quorum} needed)` : "";
   return (
-    `${leader}, term ${report.term ?? 0}, ${report.up}/${report.size} up${noQuorumNote}, ` +
+    `${leader}, term ${report.term ?? 0}, ${report.upVoterCount}/${report.voterCount} up${noQuorumNote}, ` +
     `commit ${commit}.`
   );
 }

@@ -73,7 +73,7 @@ function actionLabel(
   { action, footerLabel }: Binding,
   { selected, ui, permissions }: KeyContext,
 ): string {
-  const state = selected?.local?.state;
+  const state = selected?.localNode?.state;
   const defaultLabel = footerLabel ?? "";
   switch (action) {
     case "startOrRestart":

@@ -139,10 +139,10 @@ function healthLabel(view: ClusterView): readonly [Tone, string] {
 function quorumAndLeaderLabels(view: ClusterView, columns: number): readonly string[] {
   if (["connecting", "unreachable", "waiting"].includes(view.health)) return [];
   const { report } = view;
-  const up = `${report.up}/${report.size} up`;
+  const up = `${report.upVoterCount}/${report.voterCount} up`;
   if (view.health === "noQuorum") return [up, `${report.quorum} needed`, ...leaderLabels(view)];
   const leader = report.leader === null ? [] : [`leader ${report.leader.id}`];
-  const faultTolerance = formatFaultTolerance(Math.max(0, report.lossesSafe), columns >= 100);
+  const faultTolerance = formatFaultTolerance(Math.max(0, report.failureTolerance), columns >= 100);
   return [up, faultTolerance, ...leader, `term ${report.term ?? 0}`];
 }
 

@@ -50,8 +50,8 @@ export function logPanel(
     const { status, isStale } = row;
     const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
     const name = `${marker}${paint.tone(isStale ? "dim" : "plain", padOrTruncate(row.id, nameWidth))} `;
-    if (status === null || (row.condition === "lost" && row.note !== null)) {
-      const why = printable(row.note ?? "no status received");
+    if (status === null || (row.condition === "lost" && row.unavailabilityNote !== null)) {
+      const why = printable(row.unavailabilityNote ?? "no status received");
       return name + paint.tone("dim", padOrTruncate(why, columns - nameWidth - 6));
     }
     const cells = indexFields.map(([, getIndex]) => formatIndex(getIndex(row))).join("");

@@ -90,7 +90,7 @@ function tableWidth(table: readonly Column[]): number {
 function logCell(log: string, row: NodeRow, columns: number, paint: Paint): string {
   if (columns === 0) return "";
   if (row.status === null || row.condition === "lost") {
-    return paint.tone("dim", padOrTruncate(printable(row.note ?? ""), columns));
+    return paint.tone("dim", padOrTruncate(printable(row.unavailabilityNote ?? ""), columns));
   }
   return log;
 }
@@ -232,7 +232,7 @@ export function formatNodeCondition(row: NodeRow, usesLongLabel: boolean): strin
     return `${glyph} ${word} ${row.votes.granted}/${row.votes.needed}`;
   }
   if (row.condition === "follower" && ownMember(row.status)?.incoming === true) return "+ joining";
-  const starting = row.local?.starting;
+  const starting = row.localNode?.starting;
   if (row.condition === "starting" && starting !== undefined) {
     return `${glyph} ${CONDITION_LABELS.starting} ${starting.percent} %`;
   }

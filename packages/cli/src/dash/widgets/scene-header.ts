@@ -67,9 +67,9 @@ function membersIn({ nodes }: Scene): SceneNode[] {
 }
 
 function votingGroups(scene: Scene): (readonly string[])[] {
-  const { joint = null } = scene;
-  if (joint !== null) return [joint.old, joint.new];
-  const voters = membersIn(scene).filter(({ member }) => member === "voter");
+  const { jointConfig = null } = scene;
+  if (jointConfig !== null) return [jointConfig.old, jointConfig.new];
+  const voters = membersIn(scene).filter(({ membership }) => membership === "voter");
   return voters.length === 0 ? [] : [voters.map(({ id }) => id)];
 }
 
@@ -78,7 +78,7 @@ function problemsIn(scene: Scene): string[] {
   const nodeProblems = membersIn(scene).flatMap((node) => {
     if (!isAvailable(node) && node.role !== "unknown") return [`${node.id} is ${node.role}`];
     const remark = node.note ?? (node.role === "unknown" ? "no reply" : null);
-    return remark === null || node.member === "learner" ? [] : [`${node.id}: ${remark}`];
+    return remark === null || node.membership === "learner" ? [] : [`${node.id}: ${remark}`];
   });
   return fault === null ? nodeProblems : [fault, ...nodeProblems];
 }

@@ -124,7 +124,7 @@ export function ringFooter(scene: Scene, columns: number, paint: Paint): readonl
 }
 
 function hasTimer({ nodes }: Scene): boolean {
-  return nodes.some(({ internals }) => (internals?.timer ?? null) !== null);
+  return nodes.some(({ internals }) => (internals?.electionTimer ?? null) !== null);
 }
 
 function firstFitting(variants: readonly Span[][], width: number): Span[] {

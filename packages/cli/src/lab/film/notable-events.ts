@@ -146,8 +146,9 @@ function replyDedupKeys(
   { event, hasRead, senderLogChangesLater }: MessageContext,
 ): string[] {
   if (!reply.success) return senderLogChangesLater ? [`rejected ${reply.prevLogIndex}`] : [];
-  const { previous } = event;
-  const confirmsNewRound = hasRead && previous?.type === reply.type && previous.round < reply.round;
+  const { previousMessage } = event;
+  const confirmsNewRound =
+    hasRead && previousMessage?.type === reply.type && previousMessage.round < reply.round;
   return [`stored ${reply.matchIndex}`, ...(confirmsNewRound ? [`round ${reply.round}`] : [])];
 }
 

@@ -39,7 +39,7 @@ const FLIGHT_FRACTION_SHOWN = 0.8;
  */
 const TIMER_SAMPLE_DELAY_MS = 300;
 
-type ElectionTimers = ReadonlyMap<NodeId, NodeInternals["timer"]>;
+type ElectionTimers = ReadonlyMap<NodeId, NodeInternals["electionTimer"]>;
 
 /** One step of the animation, without its caption. */
 export interface Clip {
@@ -322,10 +322,10 @@ function hasVisibleChange(scene: Scene, before: Scene): boolean {
  */
 function sceneFingerprint({ nodes }: Scene): string {
   return JSON.stringify(
-    nodes.map(({ role, member, term, votes, internals }) => [
-      [role, member, term, votes, internals?.snapshot],
+    nodes.map(({ role, membership, term, votes, internals }) => [
+      [role, membership, term, votes, internals?.snapshot],
       internals?.log.filter(
-        ({ name, kind }) => name !== null || kind === "joint" || kind === "new",
+        ({ commandText, kind }) => commandText !== null || kind === "joint" || kind === "new",
       ),
       // An entry of kind "bare" is drawn as just its term, so compare only the term. When a
       // follower learns that such an entry is committed, the narration says nothing, so no

@@ -17,7 +17,7 @@ import type { StoredCluster } from "./stored-cluster.ts";
 export interface ClusterLocation {
   readonly kind: "own" | "copy" | "unclear";
   /** The path of the other folder that holds the same cluster. Null if `kind` is `own`. */
-  readonly original: string | null;
+  readonly originalPath: string | null;
   /** Whether the nodes are in the cluster's own folder, rather than one chosen with `up --dir`. */
   readonly isDataInClusterFolder: boolean;
   /**
@@ -35,7 +35,7 @@ export interface ClusterLocation {
 /** The location of a cluster that is being created. */
 export const NEW_CLUSTER_LOCATION: ClusterLocation = {
   kind: "own",
-  original: null,
+  originalPath: null,
   isDataInClusterFolder: true,
   isRecorded: true,
   isRecordedPathChecked: true,
@@ -166,17 +166,21 @@ function pickOriginal(candidates: readonly Candidate[]): Candidate | null {
   return null;
 }
 
-type Classification = Pick<ClusterLocation, "kind" | "original" | "isRecordedPathChecked">;
+type Classification = Pick<ClusterLocation, "kind" | "originalPath" | "isRecordedPathChecked">;
 
 function classify(stateRoot: string, self: Candidate): Classification {
-  const asOriginal: Classification = { kind: "own", original: null, isRecordedPathChecked: true };
+  const asOriginal: Classification = {
+    kind: "own",
+    originalPath: null,
+    isRecordedPathChecked: true,
+  };
   if (isSameFolder(self.folder, self.recordedPath)) return asOriginal;
   const clusterAtRecordedPath = tryReadStoredCluster(self.recordedPath);
   if (
     clusterAtRecordedPath !== "unknown" &&
     clusterAtRecordedPath?.clusterId === self.stored.clusterId
   ) {
-    return { ...asOriginal, kind: "copy", original: self.recordedPath };
+    return { ...asOriginal, kind: "copy", originalPath: self.recordedPath };
   }
   const siblings = findSiblings(stateRoot, self);
   const [firstSibling] = siblings;
@@ -184,10 +188,12 @@ function classify(stateRoot: string, self: Candidate): Classification {
     return { ...asOriginal, isRecordedPathChecked: clusterAtRecordedPath !== "unknown" };
   }
   const original = pickOriginal([self, ...siblings]);
-  if (original === null) return { ...asOriginal, kind: "unclear", original: firstSibling.folder };
+  if (original === null) {
+    return { ...asOriginal, kind: "unclear", originalPath: firstSibling.folder };
+  }
   return original === self
     ? asOriginal
-    : { ...asOriginal, kind: "copy", original: original.folder };
+    : { ...asOriginal, kind: "copy", originalPath: original.folder };
 }
 
 /**
@@ -226,7 +232,7 @@ export function copyError(
   location: ClusterLocation,
 ): CommandError {
   const folder = join(stateRoot, name);
-  const original = location.original ?? "";
+  const original = location.originalPath ?? "";
   const isInStateRoot = dirname(original) === stateRoot;
   const message =
     location.kind === "copy"

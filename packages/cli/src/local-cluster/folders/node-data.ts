@@ -39,9 +39,9 @@ function hasData(cluster: ClusterFile, node: LocalNode): boolean {
 }
 
 /**
- * Refuses to start a node whose data was deleted after it had run: it would have forgotten its
- * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses a node whose data
- * predates a restore or recovery of the cluster.
+ * Refuses to start a node that has run before and whose data has been deleted. Such a node has
+ * forgotten its votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses a node
+ * whose data predates a restore or recovery of the cluster.
  */
 export function requireNodeData(
   cluster: ClusterFile,

@@ -27,7 +27,7 @@ import { keyPathOf, sidePortOf } from "../folders/stored-cluster.ts";
 /** A node's process that this command has just started. */
 export interface SpawnedNode {
   /** The process's record, as written to the node's `run.json`. */
-  readonly run: RunFile;
+  readonly runFile: RunFile;
   /** Rejects with the logged errors when the process exits. Never resolves. */
   readonly exited: Promise<never>;
   /**
@@ -133,9 +133,9 @@ export function spawnNode(
     closeSync(logFd);
   }
   child.unref();
-  const run = recordProcess(child, node, nodeDirectory);
+  const runFile = recordProcess(child, node, nodeDirectory);
   const exited = rejectAtExit(child, node, nodeDirectory);
-  return { run, exited, ignoreExit: () => child.removeAllListeners("exit") };
+  return { runFile, exited, ignoreExit: () => child.removeAllListeners("exit") };
 }
 
 function recordProcess(child: ChildProcess, node: LocalNode, nodeDirectory: string): RunFile {

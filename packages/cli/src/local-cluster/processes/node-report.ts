@@ -30,7 +30,7 @@ export interface LocalNodeReport {
    * The `run.json` record of the node's latest process, which may have exited. Null before the
    * first start.
    */
-  readonly run: RunFile | null;
+  readonly latestRun: RunFile | null;
   /** Whether the last process's pid has been reused by another program. */
   readonly pidRecycled: boolean;
   /**
@@ -42,17 +42,17 @@ export interface LocalNodeReport {
    * Whether a restore or recovery of the cluster has made the node's data obsolete. The node then
    * refuses to start.
    */
-  readonly dataReplaced?: boolean;
+  readonly isDataSuperseded?: boolean;
   /**
    * The node's data directory if its last start failed, and otherwise null. A start has failed if
    * the process exited by itself during startup.
    */
-  readonly failedOn?: string | null;
+  readonly failedStartDataDirectory?: string | null;
   /**
    * A problem with the node's folder: it is unreadable, or belongs to a duplicate of another
    * cluster's folder. Null if there is none.
    */
-  readonly trouble: string | null;
+  readonly folderProblem: string | null;
   readonly dataDirectory: string;
   readonly logPath: string;
 }
@@ -61,8 +61,8 @@ export interface LocalNodeReport {
  * Describes a cluster folder that duplicates another. It says "the same as" if it is unknown which
  * of the two is the copy.
  */
-function describeCopy({ kind, original }: ClusterLocation): string {
-  const other = basename(original ?? "");
+function describeCopy({ kind, originalPath }: ClusterLocation): string {
+  const other = basename(originalPath ?? "");
   return kind === "copy" ? `a copy of ${other}` : `the same as ${other}`;
 }
 
@@ -75,29 +75,29 @@ function findProcessWithoutRunFile(
   return listFolder(folder).length === 0 ? null : findProcessIn(folder, cluster.clusterId, address);
 }
 
-type ProcessReport = Pick<LocalNodeReport, "state" | "pid" | "run" | "pidRecycled">;
+type ProcessReport = Pick<LocalNodeReport, "state" | "pid" | "latestRun" | "pidRecycled">;
 
-const NO_PROCESS: ProcessReport = { state: "down", pid: null, run: null, pidRecycled: false };
+const NO_PROCESS: ProcessReport = { state: "down", pid: null, latestRun: null, pidRecycled: false };
 
 function reportProcess(
-  run: RunFile | null,
+  latestRun: RunFile | null,
   location: ClusterLocation,
   folder: string,
 ): ProcessReport {
-  if (run === null) return NO_PROCESS;
-  const state = stateOfProcess(run);
+  if (latestRun === null) return NO_PROCESS;
+  const state = stateOfProcess(latestRun);
   if (state === "gone" || state === "recycled") {
-    return { ...NO_PROCESS, run, pidRecycled: state === "recycled" };
+    return { ...NO_PROCESS, latestRun, pidRecycled: state === "recycled" };
   }
   // If the cluster's folder was copied, its `run.json` describes a process that belongs to the
   // original folder.
-  const runsInThisFolder = wasStartedIn(run.pid, folder) ?? location.kind === "own";
+  const runsInThisFolder = wasStartedIn(latestRun.pid, folder) ?? location.kind === "own";
   return runsInThisFolder
-    ? { state, pid: run.pid, run, pidRecycled: false }
-    : { ...NO_PROCESS, run };
+    ? { state, pid: latestRun.pid, latestRun, pidRecycled: false }
+    : { ...NO_PROCESS, latestRun };
 }
 
-/** Reads a node's files and looks up its process. Read errors are reported in `trouble`. */
+/** Reads a node's files and looks up its process. Read errors are reported in `folderProblem`. */
 export function reportNode(
   cluster: ClusterFile,
   location: ClusterLocation,
@@ -113,16 +113,23 @@ export function reportNode(
   try {
     const run = readRunFile(folder) ?? findProcessWithoutRunFile(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
-    const trouble = location.kind === "own" ? null : describeCopy(location);
+    const folderProblem = location.kind === "own" ? null : describeCopy(location);
     const dataReplaced = isDataSuperseded(dataDirectory);
     const processReport = reportProcess(run, location, folder);
     const hasStartFailed =
       processReport.state === "down" && run?.bootId === null && run.lastExit === null;
-    const failedOn = hasStartFailed ? dataDirectory : null;
-    return { ...staticFields, ...processReport, dataLost, dataReplaced, failedOn, trouble };
+    const failedStartDataDirectory = hasStartFailed ? dataDirectory : null;
+    return {
+      ...staticFields,
+      ...processReport,
+      dataLost,
+      isDataSuperseded: dataReplaced,
+      failedStartDataDirectory,
+      folderProblem,
+    };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    const trouble = `its folder cannot be read: ${systemErrorCode(error.cause) ?? error.message}`;
-    return { ...staticFields, ...NO_PROCESS, dataLost: false, trouble };
+    const folderProblem = `its folder cannot be read: ${systemErrorCode(error.cause) ?? error.message}`;
+    return { ...staticFields, ...NO_PROCESS, dataLost: false, folderProblem };
   }
 }

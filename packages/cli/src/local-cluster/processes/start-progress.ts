@@ -58,10 +58,13 @@ function isProgressOfProcess(reported: unknown, pid: number): reported is StartP
  * as 0 % started until it first answers a handshake. `run.bootId` is null until then.
  */
 export function inferStartProgress(
-  { pid, run }: { readonly pid: number | null; readonly run: Pick<RunFile, "bootId"> | null },
+  {
+    pid,
+    latestRun,
+  }: { readonly pid: number | null; readonly latestRun: Pick<RunFile, "bootId"> | null },
   reported: StartProgress | null,
 ): StartProgress | null {
-  const hasNotAnsweredYet = pid !== null && run?.bootId === null;
+  const hasNotAnsweredYet = pid !== null && latestRun?.bootId === null;
   return reported ?? (hasNotAnsweredYet ? { percent: 0, doing: "begins", moves: 0 } : null);
 }
 

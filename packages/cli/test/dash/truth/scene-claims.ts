@@ -57,7 +57,9 @@ function nodeClaims(node: SceneNode, run: FaultyRun): Record<string, boolean> {
       node.commitIndex === view.commitIndex &&
       log.every(({ index, stage }) => (stage === "stored") === index > view.commitIndex),
     content: log.every((entry) => isDescribed(entry, run.entry(entry))),
-    outcome: log.every((entry) => entry.name === null || entry.stage === stageOf(entry, id, run)),
+    outcome: log.every(
+      (entry) => entry.commandText === null || entry.stage === stageOf(entry, id, run),
+    ),
     snapshot: (snapshot?.index ?? 0) === view.snapshotIndex,
     nextIndex:
       !isUp ||
@@ -69,8 +71,8 @@ function nodeClaims(node: SceneNode, run: FaultyRun): Record<string, boolean> {
   };
 }
 
-function isDescribed({ name, kind }: SceneEntry, entry: TrueEntry | undefined): boolean {
-  if (name !== null) return entry?.text === `put ${name}`;
+function isDescribed({ commandText, kind }: SceneEntry, entry: TrueEntry | undefined): boolean {
+  if (commandText !== null) return entry?.text === `put ${commandText}`;
   return entry?.kind === (kind === "new" ? "members" : (kind ?? "openSession"));
 }
 

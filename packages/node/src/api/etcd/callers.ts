@@ -87,7 +87,7 @@ export class Callers {
    * Records a login, and returns a token for the user. The password must already have been
    * verified.
    */
-  logIn(connection: ClientConnection, { principal }: Caller): string {
+  issueLoginToken(connection: ClientConnection, { principal }: Caller): string {
     assert(this.#tokens !== null, "a node without a certificate has accepted a password");
     const { user, version } = passwordCredential(principal);
     connection.noteLogin(getOrAddCaller(this.#callersFor(connection), principal));

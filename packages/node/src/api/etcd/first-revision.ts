@@ -16,7 +16,7 @@ const NOT_READY_MESSAGE =
   "quorate: the store is not ready for etcd's clients: that needs a leader, and every member up " +
   "once with a version that supports this API";
 
-type Dependencies = Pick<NodeParts, "clock" | "slow"> & {
+type Dependencies = Pick<NodeParts, "clock" | "isSlowMode"> & {
   readonly store: { readonly revision: number };
 };
 type AnyHandler = (...parameters: unknown[]) => Promise<unknown>;
@@ -47,8 +47,11 @@ export function delayUntilFirstRevision(
  * Waits until the store has left revision 0. `pacedMs` lengthens the timeout if the cluster runs in
  * slow motion (the setting `slow`).
  */
-async function awaitFirstRevision({ store, clock, slow }: Dependencies, call: Call): Promise<void> {
-  const endMs = clock.nowMs() + pacedMs(WAIT_MAX_MS, slow);
+async function awaitFirstRevision(
+  { store, clock, isSlowMode }: Dependencies,
+  call: Call,
+): Promise<void> {
+  const endMs = clock.nowMs() + pacedMs(WAIT_MAX_MS, isSlowMode);
   while (store.revision === 0) {
     if (call.isEnded || clock.nowMs() >= endMs) {
       throw new EtcdError(Code.unavailable, NOT_READY_MESSAGE);

@@ -25,12 +25,12 @@ export interface NodeParts {
   /** The quota of the store. */
   readonly storeMaxBytes: number;
   /** Whether the node runs in slow mode (`quorate up --slow`), which needs longer timeouts. */
-  readonly slow?: boolean;
+  readonly isSlowMode?: boolean;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;
   /** In ms since 1970. */
   readonly wallMs: () => number;
-  readonly handshakes: Pick<Handshakes, "isRetired">;
+  readonly handshakes: Pick<Handshakes, "isRemoved">;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

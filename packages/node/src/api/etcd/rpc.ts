@@ -37,7 +37,7 @@ export interface ClientConnection {
    * Reports the size of the data just read from the store. All reads in one event loop iteration
    * share a byte budget.
    */
-  noteRead(bytes: number): void;
+  noteStoreBytesRead(bytes: number): void;
 }
 
 export interface Call {

@@ -63,7 +63,7 @@ export class ClientMemory implements CallerMemory {
   constructor(options: ClientMemoryOptions, owner: Owner) {
     const { connection, budget } = options;
     this.#options = options;
-    this.account = budget.open(owner, (message) =>
+    this.account = budget.openAccount(owner, (message) =>
       connection.destroy(new ConnectionError("overflow", connection.remoteAddress, { message })),
     );
     this.account.charge("connections", connectionBytes(connection.isEncrypted));

@@ -73,7 +73,7 @@ export class ClientSubscriptions implements StreamSink {
   /** Ends the subscriptions for which the client no longer has permission. */
   endUnauthorized(): void {
     for (const [requestId, subscription] of this.#subscriptions) {
-      const refusal = subscription.recheck();
+      const refusal = subscription.recheckPermission();
       if (refusal === null) continue;
       this.cancel(requestId);
       this.#options.refuse(requestId, refusal);

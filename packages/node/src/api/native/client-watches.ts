@@ -38,7 +38,7 @@ export interface ClientWatchesOptions {
    * Whether the client understands `alsoFor`, which addresses one message of events to several
    * watches.
    */
-  readonly sharesEvents: boolean;
+  readonly supportsSharedEvents: boolean;
   /** Ends a watch with an ErrorReply. */
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
 }
@@ -91,7 +91,7 @@ export class ClientWatches implements WatchSink, ReplySource {
       return;
     }
     this.#watches.set(requestId, watch);
-    replies.send(watch.created);
+    replies.send(watch.createdReply);
   }
 
   cancel(requestId: RequestId): void {
@@ -107,10 +107,10 @@ export class ClientWatches implements WatchSink, ReplySource {
    * Ends the watches whose caller has lost permission, and all watches if this member has stopped
    * keeping up with the cluster. Undelivered events are not sent.
    */
-  recheck(): void {
+  endUnauthorizedOrStuck(): void {
     const laggingMemberRefusal = this.#options.service.progress.readRefusal();
     for (const [requestId, watch] of this.#watches) {
-      const refusal = watch.recheck() ?? laggingMemberRefusal;
+      const refusal = watch.recheckPermission() ?? laggingMemberRefusal;
       if (refusal === null) continue;
       this.cancel(requestId);
       this.#options.refuse(requestId, refusal);
@@ -126,7 +126,7 @@ export class ClientWatches implements WatchSink, ReplySource {
     this.#options.scheduler.remove(this);
   }
 
-  ready({ request }: Watcher): void {
+  onWatcherReady({ request }: Watcher): void {
     this.#readyWatchIds.add(request.requestId);
     this.#options.scheduler.add(this);
   }
@@ -154,7 +154,7 @@ export class ClientWatches implements WatchSink, ReplySource {
       refuse(requestId, message);
     } else if (message !== null) {
       bytes = replies.send(
-        this.#options.sharesEvents ? this.#withExtraRecipients(message) : message,
+        this.#options.supportsSharedEvents ? this.#withExtraRecipients(message) : message,
       );
     }
     if (this.#readyWatchIds.size > 0) scheduler.add(this);
@@ -189,7 +189,7 @@ export class ClientWatches implements WatchSink, ReplySource {
     while (alsoFor.length < EXTRA_RECIPIENTS_MAX) {
       const requestId = this.#takeReady();
       if (requestId === null) break;
-      if (this.#watches.get(requestId)?.advanceIfNext(message) !== true) {
+      if (this.#watches.get(requestId)?.tryShareMessage(message) !== true) {
         this.#readyWatchIds.add(requestId);
         this.#nextToServe = requestId;
         break;

@@ -34,7 +34,7 @@ export class NativeClients {
    * Whether there is capacity for another connection. `owner` is the user or host that the
    * connection would count against.
    */
-  admits(owner: Owner, isEncrypted: boolean): boolean {
+  hasCapacityFor(owner: Owner, isEncrypted: boolean): boolean {
     const bytes = connectionBytes(isEncrypted);
     return this.#connectionSlots.admits(owner) && hasMemoryToConnect(this.#budget, owner, bytes);
   }
@@ -54,7 +54,7 @@ export class NativeClients {
     if (oldOwner.name === newOwner.name) return null;
     const hasCapacity = isForwardingLink
       ? hasMemoryToConnect(this.#budget, newOwner, connectionBytes(isEncrypted), true)
-      : this.admits(newOwner, isEncrypted);
+      : this.hasCapacityFor(newOwner, isEncrypted);
     if (hasCapacity) return null;
     const message = `the node has no room for another connection of ${newOwner.name}: close some connections, or use another node`;
     return { code: "overloaded", message };
@@ -71,7 +71,7 @@ export class NativeClients {
     );
     const message = "the port is full, and this user holds the most connections";
     const client = {
-      owner: () => memory.account.owner,
+      ownerKind: () => memory.account.owner,
       disconnect: () =>
         connection.destroy(new ConnectionError("overflow", connection.remoteAddress, { message })),
     };

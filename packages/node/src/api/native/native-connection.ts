@@ -123,7 +123,7 @@ export class NativeConnection implements ConnectionHandlers {
       dispatch: (request) => this.#dispatch(request),
       refuse,
       onIdentified: (requestId) => this.#requestTimer?.end(requestId, "ok"),
-      onQueueingChanged: () => this.admission.update(),
+      onQueueingChanged: () => this.admission.pauseOrResume(),
       checkCapacityFor: (caller) =>
         clients.checkOwnerChange(
           this.#memory.account.owner,
@@ -154,7 +154,7 @@ export class NativeConnection implements ConnectionHandlers {
       whenWritable: (request: ClientRequest, build: () => void) =>
         this.#replies.whenWritable(request, () => this.#runRead(request, build)),
       onCancel: this.#longPolls.onCancel.bind(this.#longPolls),
-      holdLaterRequests: () => gate.hold(),
+      holdLaterRequests: () => gate.holdLaterRequests(),
     };
     this.#context = context;
     this.#watches = new ClientWatches({
@@ -163,7 +163,7 @@ export class NativeConnection implements ConnectionHandlers {
       memory,
       replies: this.#replies,
       scheduler,
-      sharesEvents: capabilities.includes(SHARED_EVENTS_CAPABILITY),
+      supportsSharedEvents: capabilities.includes(SHARED_EVENTS_CAPABILITY),
       refuse,
     });
     this.#subscriptions = new ClientSubscriptions({
@@ -174,7 +174,7 @@ export class NativeConnection implements ConnectionHandlers {
       refuse,
       onEncodeError: (requestId, error) => this.#fail(requestId, error, "notApplied"),
     });
-    service.access.addListener(this.#onAccessOrProgressChange);
+    service.access.addRevocationListener(this.#onAccessOrProgressChange);
     service.progress.addListener(this.#onAccessOrProgressChange);
   }
 
@@ -202,7 +202,7 @@ export class NativeConnection implements ConnectionHandlers {
       connection,
       scheduler,
       memory: this.#memory,
-      estimate: (request) => service.estimateReplyBytes(request),
+      estimateReplyBytes: (request) => service.estimateReplyBytes(request),
       drop: (request, refusal) => {
         if (refusal !== null) this.#refuse(request.requestId, refusal);
         this.#dropRead(request);
@@ -257,7 +257,7 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   readonly #onAccessOrProgressChange = (): void => {
-    this.#watches.recheck();
+    this.#watches.endUnauthorizedOrStuck();
     this.#subscriptions.endUnauthorized();
     this.#gate.recheckCredentials();
   };

@@ -49,7 +49,7 @@ export interface ReplyQueueOptions {
   readonly scheduler: ReplyScheduler;
   readonly memory: ClientMemory;
   /** The memory that the reply to `request` would take now. */
-  readonly estimate: (request: ClientRequest) => number;
+  readonly estimateReplyBytes: (request: ClientRequest) => number;
   /** The reply will not be built. `refusal` is null if the client no longer waits for one. */
   readonly drop: (request: ClientRequest, refusal: Refusal | null) => void;
 }
@@ -209,9 +209,13 @@ export class ReplyQueue implements ReplySource {
    * reply's size if plenty of memory is free.
    */
   #bytesToReserve(request: ClientRequest): number {
-    const { memory, estimate } = this.#options;
+    const { memory, estimateReplyBytes } = this.#options;
     if (memory.account.hasRoom("replies", READ_REPLY_MAX_BYTES)) return 0;
-    const bytes = Math.min(estimate(request), READ_REPLY_MAX_BYTES, memory.maxReservationBytes / 2);
+    const bytes = Math.min(
+      estimateReplyBytes(request),
+      READ_REPLY_MAX_BYTES,
+      memory.maxReservationBytes / 2,
+    );
     return bytes <= SMALL_REPLY_MAX_BYTES ? 0 : bytes;
   }
 

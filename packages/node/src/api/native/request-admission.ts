@@ -6,8 +6,9 @@ import { type ClientMemory, MemoryWait } from "./client-memory.ts";
 import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
 
 /**
- * The most discarded requests that may be waiting for their error reply. A request can be discarded
- * when there is no memory to read it, and its reply is then delayed until memory is available.
+ * The maximum number of discarded requests that may be waiting for their error reply. A request can
+ * be discarded when there is no memory to read it, and its reply is then delayed until memory is
+ * available.
  */
 const DISCARDED_REQUESTS_MAX = 512;
 /**
@@ -26,7 +27,7 @@ export interface RequestAdmissionOptions {
   readonly connection: Connection;
   readonly memory: ClientMemory;
   readonly readScheduler: ReadScheduler;
-  /** While this is true, no frame is read. The owner calls `update` when it changes. */
+  /** While this is true, no frame is read. The owner calls `pauseOrResume` when it changes. */
   readonly isReadingBlocked: () => boolean;
   /**
    * Checks whether the client may send a large frame. Returns null if it may, and a refusal if not.
@@ -70,7 +71,7 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
   setTooManyPending(hasTooManyPending: boolean): void {
     if (hasTooManyPending === this.#hasTooManyPending) return;
     this.#hasTooManyPending = hasTooManyPending;
-    this.update();
+    this.pauseOrResume();
   }
 
   isReady(): boolean {
@@ -108,7 +109,7 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
   }
 
   /** Pauses or resumes the socket to match the current state, and schedules any waiting frames. */
-  update(): void {
+  pauseOrResume(): void {
     const { connection, readScheduler, isReadingBlocked } = this.#options;
     const isDecodingStopped = this.#awaitsMemory || isReadingBlocked();
     const shouldPauseSocket = isDecodingStopped || this.#hasTooManyPending;
@@ -144,7 +145,7 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
       return "skip";
     }
     this.#awaitsMemory = true;
-    this.update();
+    this.pauseOrResume();
     return "wait";
   }
 
@@ -162,6 +163,6 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
       refuse(requestId, memoryRefusal ?? RETRY_NOW_REFUSAL);
     }
     this.#awaitsMemory = false;
-    this.update();
+    this.pauseOrResume();
   }
 }

@@ -78,7 +78,10 @@ export class RequestGate {
   readonly #largeFrameCheck: PermissionCheck;
   #queuedRequests: ClientRequest[] = [];
   #queuedBytes = 0;
-  /** The number of {@link hold} calls not yet released. Requests are queued while it is above 0. */
+  /**
+   * The number of {@link holdLaterRequests} calls not yet released. Requests are queued while it is
+   * above 0.
+   */
   #holdCount = 0;
   #isDraining = false;
   #loginTimer: Timer | null = null;
@@ -87,7 +90,7 @@ export class RequestGate {
     const { connection, access } = options;
     const { remoteHello, remoteAddress: address, isEncrypted, remoteIdentity } = connection;
     this.#options = options;
-    const hold = (): (() => void) => this.hold();
+    const hold = (): (() => void) => this.holdLaterRequests();
     this.#permissionCheck = new PermissionCheck(access, hold);
     this.#largeFrameCheck = new PermissionCheck(access, hold);
     this.caller = access.identify({ name: remoteHello.from, address, isEncrypted }, remoteIdentity);
@@ -106,7 +109,7 @@ export class RequestGate {
   }
 
   /** Holds back later requests until the returned function is called. */
-  hold(): () => void {
+  holdLaterRequests(): () => void {
     this.#holdCount += 1;
     this.#options.onQueueingChanged();
     return () => {
@@ -127,7 +130,7 @@ export class RequestGate {
     if (decision === "wait") return decision;
     const denial =
       decision === null ? null : check.deny(PLACEHOLDER_REQUEST.type, this.caller, decision);
-    check.reset();
+    check.resetCatchUp();
     return denial;
   }
 
@@ -182,7 +185,7 @@ export class RequestGate {
     this.#isDraining = false;
     this.#queuedRequests.splice(0, admitted);
     if (this.#holdCount > 0) return;
-    this.#permissionCheck.reset();
+    this.#permissionCheck.resetCatchUp();
     onQueueingChanged();
   }
 
@@ -191,7 +194,7 @@ export class RequestGate {
     const { requestId } = request;
     const address = connection.remoteAddress;
     const anonymous = { ...this.caller, address, principal: null, node: null, via: null };
-    const release = this.hold();
+    const release = this.holdLaterRequests();
     access.logIn(request, anonymous, (loginResult) => {
       const result =
         "code" in loginResult ? loginResult : (checkCapacityFor(loginResult) ?? loginResult);
@@ -217,7 +220,7 @@ export class RequestGate {
     if (refusal !== null) {
       // This hold is never released. After the refusal below, the forwarding member tells its
       // clients that their later requests were not applied, so none of those requests may run.
-      this.hold();
+      this.holdLaterRequests();
       this.#options.refuse(requestId, refusal);
       this.#options.connection.close();
       return;

@@ -55,7 +55,7 @@ export class ReplyScheduler {
   }
 
   /** Schedules a round. It also serves the sources that are added before it begins. */
-  schedule(): void {
+  scheduleRound(): void {
     this.#sources.schedule();
   }
 

@@ -35,7 +35,7 @@ class AccessDraft implements AccessRecords {
   isAuthEnabled: boolean;
   readonly users: Map<string, UserRecord>;
   readonly roles: Map<string, readonly KeyPermission[]>;
-  readonly revoked: Map<string, readonly string[]>;
+  readonly revokedSerialsByUser: Map<string, readonly string[]>;
   readonly #wallClockMs: number;
   /** Maps each role to the users that have or had it. Built lazily, at the first deletion of a role. */
   #usersByRole: Map<string, string[]> | null = null;
@@ -46,7 +46,7 @@ class AccessDraft implements AccessRecords {
     this.isAuthEnabled = records.isAuthEnabled;
     this.users = new Map(records.users);
     this.roles = new Map(records.roles);
-    this.revoked = new Map(records.revoked);
+    this.revokedSerialsByUser = new Map(records.revokedSerialsByUser);
     this.#wallClockMs = wallClockMs;
   }
 
@@ -150,7 +150,10 @@ class AccessDraft implements AccessRecords {
   #revokeCertificate(name: string, user: UserRecord, serial: string): null {
     const certificates = user.certificates.filter((one) => one.serial !== serial);
     if (certificates.length === user.certificates.length) {
-      this.revoked.set(name, [...without(this.revoked.get(name) ?? [], serial), serial]);
+      this.revokedSerialsByUser.set(name, [
+        ...without(this.revokedSerialsByUser.get(name) ?? [], serial),
+        serial,
+      ]);
     }
     return this.#setUser(name, { ...user, certificates });
   }

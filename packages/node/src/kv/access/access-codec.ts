@@ -43,7 +43,7 @@ export function encodeRecords(records: AccessRecords): Uint8Array {
       out.bytes(rangeEnd);
     });
   });
-  out.list([...records.revoked], ([name, serials]) => {
+  out.list([...records.revokedSerialsByUser], ([name, serials]) => {
     writeText(name);
     out.list(serials, writeText);
   });
@@ -60,7 +60,7 @@ export function readRecords(reader: RecordReader): AccessRecords {
     isAuthEnabled: reader.u8() !== 0,
     users: readMap(readUser),
     roles: readMap(() => readList(reader, readPermission)),
-    revoked: readMap(() => readList(reader, readText)),
+    revokedSerialsByUser: readMap(() => readList(reader, readText)),
   };
 }
 

@@ -38,7 +38,11 @@ const LIMIT_MESSAGES: Readonly<Record<Limit, string>> = {
   revoked: "revoked certificates of your own CA: list further ones in the tls-crl file",
 };
 
-export function checkAccessLimits({ users, roles, revoked }: AccessRecords): StoreRefusal | null {
+export function checkAccessLimits({
+  users,
+  roles,
+  revokedSerialsByUser,
+}: AccessRecords): StoreRefusal | null {
   const permissions = [...roles.values()].flat();
   const sizes: Record<Limit, number> = {
     users: users.size,
@@ -47,7 +51,7 @@ export function checkAccessLimits({ users, roles, revoked }: AccessRecords): Sto
     permissions: permissions.length,
     permissionBytes: sum(permissions, ({ key, rangeEnd }) => key.length + rangeEnd.length),
     certificates: sum(users.values(), (user) => user.certificates.length),
-    revoked: sum(revoked.values(), (serials) => serials.length),
+    revoked: sum(revokedSerialsByUser.values(), (serials) => serials.length),
   };
   const limit = (Object.keys(sizes) as Limit[]).find((one) => sizes[one] > ACCESS_LIMITS[one]);
   if (limit === undefined) return null;

@@ -29,7 +29,7 @@ export interface AccessRecords {
    * after the user is deleted, because adding that name again would otherwise make those
    * certificates valid.
    */
-  readonly revoked: ReadonlyMap<string, readonly string[]>;
+  readonly revokedSerialsByUser: ReadonlyMap<string, readonly string[]>;
 }
 
 export const NO_RECORDS: AccessRecords = {
@@ -38,5 +38,5 @@ export const NO_RECORDS: AccessRecords = {
   isAuthEnabled: false,
   users: new Map(),
   roles: new Map(),
-  revoked: new Map(),
+  revokedSerialsByUser: new Map(),
 };

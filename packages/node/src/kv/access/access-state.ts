@@ -153,14 +153,14 @@ export class AccessState {
         ) {
           return false;
         }
-        return this.#records.revoked.get(name)?.includes(credential.serial) !== true;
+        return this.#records.revokedSerialsByUser.get(name)?.includes(credential.serial) !== true;
       case "password":
         return user.password?.version === credential.version;
     }
   }
 
   #infoOf(name: string, { roles, password, certificates }: UserRecord): UserInfo {
-    const revokedSerials = this.#records.revoked.get(name) ?? [];
+    const revokedSerials = this.#records.revokedSerialsByUser.get(name) ?? [];
     return { name, roles, hasPassword: password !== null, certificates, revokedSerials };
   }
 }

@@ -46,7 +46,7 @@ export class LeasePermissionCache {
    * Whether all keys of the lease satisfy `passes`. `test` is the cache key that identifies this
    * predicate, so `passes` must always give the same result for the same `test` and key.
    */
-  every(test: object, passes: (slot: number) => boolean): boolean {
+  everyKey(test: object, passes: (slot: number) => boolean): boolean {
     const slots = this.#uncheckedSlotsByTest.get(test) ?? this.#addTest(test);
     for (let slot = slots.at(-1); slot !== undefined; slot = slots.at(-1)) {
       if (this.#keys.has(slot) && !passes(slot)) return false;

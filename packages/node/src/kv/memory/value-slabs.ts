@@ -159,7 +159,7 @@ export class ValueSlabs {
   }
 
   /** Length of the value at `location`, in bytes. */
-  lengthAt(location: number): number {
+  valueLengthAt(location: number): number {
     return this.#slabAt(location).view.getUint32((location % SLAB_BYTES) + 8);
   }
 
@@ -226,7 +226,7 @@ export class ValueSlabs {
   }
 
   /** Whether the key at `location` is `key`. */
-  hasKey(location: number, key: Uint8Array): boolean {
+  keyEquals(location: number, key: Uint8Array): boolean {
     const { bytes, view } = this.#slabAt(location);
     const offset = location % SLAB_BYTES;
     if (view.getUint32(offset + 4) !== key.length) return false;

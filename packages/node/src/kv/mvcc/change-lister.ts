@@ -133,7 +133,7 @@ export class ChangeLister {
       return;
     }
     const slot = store.slotOf(this.#selection.key);
-    let version = slot === NO_SLOT ? NO_SLOT : store.changeAt(slot, end);
+    let version = slot === NO_SLOT ? NO_SLOT : store.versionOrDeletionAt(slot, end);
     for (
       ;
       version !== NO_SLOT && store.modRevisionOf(version) >= this.#firstRevision;
@@ -164,7 +164,7 @@ export class ChangeLister {
       // back from the revision's last change, and reverse the result.
       const revision = store.modRevisionOf(firstInRevision);
       const laterInRevision: number[] = [];
-      const lastInRevision = store.changeAt(slot, { revision, sub: Infinity });
+      const lastInRevision = store.versionOrDeletionAt(slot, { revision, sub: Infinity });
       for (let at = lastInRevision; at !== firstInRevision; at = store.olderOf(at)) {
         laterInRevision.push(at);
       }

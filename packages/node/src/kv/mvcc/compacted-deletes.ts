@@ -48,7 +48,7 @@ export class CompactedDeletes {
    * The summary covers the deletes from this revision on. It is the revision of the last
    * non-automatic compaction.
    */
-  get since(): number {
+  get sinceRevision(): number {
     return this.#sinceRevision;
   }
 

@@ -22,15 +22,15 @@ export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 /**
  * An incremental scan that finds the newest compacted change in a key range. If the range has not
  * changed since a watch's start revision, the watch has missed nothing. The watch can then be
- * served although that revision is compacted (decision 44).
- * Puts are found from the revisions of the range's keys. Deleted keys are gone, so the store keeps
- * an approximate summary of them, `compactedDeletes`.
- * The events of the start revision itself are reconstructed. An etcd client that has received no
- * event resumes from the revision at which it created the watch, and that revision may contain a
- * write to the range.
- * Keys are read at a fixed revision: the store's compaction revision when the scan began. Each step
- * also checks off newer changes that lie outside the range, so that compacting them does not force
- * the scan to restart.
+ * served even though its start revision is compacted (decision 44).
+ * The scan finds puts from the revisions of the range's keys. Deleted keys are gone, so the store
+ * keeps an approximate summary of them, `compactedDeletes`.
+ * The scan reconstructs the events of the start revision itself, which may contain a write to the
+ * range. This matters for an etcd client that has received no event: the client resumes from the
+ * revision at which it created the watch.
+ * The scan reads keys at a fixed revision: the store's compaction revision when the scan began.
+ * Each step also moves past newer changes that lie outside the range. Compacting those changes then
+ * does not force the scan to restart.
  */
 export class IdleRangeScan {
   readonly #versions: VersionStore;
@@ -88,7 +88,7 @@ export class IdleRangeScan {
   refutes(startRevision: number): boolean {
     return (
       startRevision < this.#newestChangeRevision ||
-      startRevision < this.#versions.compactedDeletes.since
+      startRevision < this.#versions.compactedDeletes.sinceRevision
     );
   }
 
@@ -104,7 +104,7 @@ export class IdleRangeScan {
       if (this.#rangeEnd !== null && !versions.isKeyBefore(slot, this.#rangeEnd)) return false;
       this.#scanKey(slot);
       if (versions.work < workLimit) return true;
-      this.#nextKey = keyAfter(versions.keyOf(versions.newestOf(slot)));
+      this.#nextKey = keyAfter(versions.keyOf(versions.newestVersionOf(slot)));
       return false;
     });
   }
@@ -181,7 +181,10 @@ export class IdleRangeScan {
 
   #scanKey(slot: number): void {
     const versions = this.#versions;
-    const version = versions.changeAt(slot, { revision: this.#scanRevision, sub: Infinity });
+    const version = versions.versionOrDeletionAt(slot, {
+      revision: this.#scanRevision,
+      sub: Infinity,
+    });
     if (version === NO_SLOT) return;
     const { createRevision, modRevision, sub } = versions.fieldsOf(version);
     const isPut = !versions.isDeletion(version);

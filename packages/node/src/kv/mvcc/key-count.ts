@@ -30,7 +30,10 @@ export function countPart(
   let rest: KeyRange | null = null;
   store.visitRuns(range.key, endOf(range), (slots, leaf) => {
     if (examined >= examinedMax) {
-      rest = { key: store.keyOf(store.newestOf(slots[0] ?? 0)).slice(), rangeEnd: range.rangeEnd };
+      rest = {
+        key: store.keyOf(store.newestVersionOf(slots[0] ?? 0)).slice(),
+        rangeEnd: range.rangeEnd,
+      };
       return false;
     }
     if (leaf?.tally === null) {

@@ -17,9 +17,9 @@ const MEASURED_LEAVES_MAX = 256;
 export interface RangeSizeBounds {
   readonly leaves: number;
   /** The number of slots. A slot is the numeric id of a stored key, which may be a deleted key. */
-  readonly slots: number;
+  readonly slotCount: number;
   /** The number of live (not deleted) keys. */
-  readonly liveKeys: number;
+  readonly liveKeyCount: number;
 }
 
 /** A cached count of a leaf's live (not deleted) keys. */
@@ -184,18 +184,18 @@ export class KeyOrder {
     const lastLeafIndex = end === null ? this.#leaves.length - 1 : this.#leafIndexOf(end);
     const leaves = Math.max(0, lastLeafIndex - firstLeafIndex + 1);
     const measuredLeaves = Math.min(leaves, MEASURED_LEAVES_MAX);
-    let slots = (leaves - measuredLeaves) * LEAF_MAX_KEYS;
-    let liveKeys = slots;
+    let slotCount = (leaves - measuredLeaves) * LEAF_MAX_KEYS;
+    let liveKeyCount = slotCount;
     for (let leafIndex = firstLeafIndex; leafIndex < firstLeafIndex + measuredLeaves; leafIndex++) {
       const leaf = this.#leafAt(leafIndex);
       const from = leafIndex === firstLeafIndex ? this.#positionIn(leaf, key) : 0;
       const to =
         leafIndex === lastLeafIndex && end !== null ? this.#positionIn(leaf, end) : leaf.count;
       const count = Math.max(0, to - from);
-      slots += count;
-      liveKeys += Math.min(count, leaf.tally?.liveKeys ?? count);
+      slotCount += count;
+      liveKeyCount += Math.min(count, leaf.tally?.liveKeys ?? count);
     }
-    return { leaves, slots, liveKeys };
+    return { leaves, slotCount, liveKeyCount };
   }
 
   /** Keys often arrive in ascending order, and can then be appended without a search. */

@@ -93,7 +93,7 @@ export function visitRangeUntilWorkLimit(
       else if (!visit(version)) return false;
       if (store.work < workLimit) continue;
       remainingRange = {
-        key: keyAfter(store.keyOf(store.newestOf(slot))),
+        key: keyAfter(store.keyOf(store.newestVersionOf(slot))),
         rangeEnd: range.rangeEnd,
       };
       return false;

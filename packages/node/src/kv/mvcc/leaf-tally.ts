@@ -9,7 +9,7 @@ export function tallyLeaf(store: VersionStore, slots: Uint32Array): LiveKeyTally
   const liveSlots: number[] = [];
   let lastCreateOrDelete = 0;
   for (const slot of slots) {
-    const { version, createRevision, modRevision } = store.fieldsOf(store.newestOf(slot));
+    const { version, createRevision, modRevision } = store.fieldsOf(store.newestVersionOf(slot));
     if (version > 0) liveSlots.push(slot);
     lastCreateOrDelete = Math.max(lastCreateOrDelete, version > 0 ? createRevision : modRevision);
   }

@@ -33,7 +33,7 @@ export interface SelectedRecords {
    * The selected records. Throughout this file, a `version` is the store's numeric id for one
    * version of a key, not etcd's per-key counter.
    */
-  readonly versions: readonly number[];
+  readonly versionIds: readonly number[];
   /** Number of keys in the range, before the limit and filters are applied. */
   readonly count: number;
   /** Whether the limit left out records. */
@@ -66,23 +66,27 @@ export function* selectAll(
   const { limit, sortOrder, sortTarget, countOnly } = selection;
   const filtered = hasFilter(selection);
   const limitsBeforeSort = limit > 0 && sortOrder === "none" && !filtered;
-  const versions: number[] = [];
+  const versionIds: number[] = [];
   let count = 0;
   yield* visitKeys((version) => {
     count += 1;
-    const isWanted = !countOnly && (!limitsBeforeSort || versions.length <= limit);
-    if (isWanted && passesFilters(store, selection, version)) versions.push(version);
+    const isWanted = !countOnly && (!limitsBeforeSort || versionIds.length <= limit);
+    if (isWanted && passesFilters(store, selection, version)) versionIds.push(version);
     return true;
   });
-  const more = limit > 0 && versions.length > limit;
-  const resultCount = more ? limit : versions.length;
+  const more = limit > 0 && versionIds.length > limit;
+  const resultCount = more ? limit : versionIds.length;
   const needsSort =
     resultCount <= SORTED_RECORDS_MAX && (sortOrder === "descend" || sortTarget !== "key");
   if (needsSort) {
-    return { versions: yield* sortAndLimitInSteps(store, selection, versions, pacer), count, more };
+    return {
+      versionIds: yield* sortAndLimitInSteps(store, selection, versionIds, pacer),
+      count,
+      more,
+    };
   }
-  versions.length = resultCount;
-  return { versions, count, more };
+  versionIds.length = resultCount;
+  return { versionIds, count, more };
 }
 
 /**
@@ -171,7 +175,7 @@ export function visitAscending(
   store.visitFrom(range.key, (slot) => {
     if (end !== null && !store.isKeyBefore(slot, end)) return false;
     if (part.isFull) {
-      rest = { key: store.keyOf(store.newestOf(slot)).slice(), rangeEnd: range.rangeEnd };
+      rest = { key: store.keyOf(store.newestVersionOf(slot)).slice(), rangeEnd: range.rangeEnd };
       return false;
     }
     part.add(store.versionAt(slot, revisionPoint));
@@ -191,7 +195,7 @@ export function visitDescending(
   store.visitBelow(endOf(range), (slot) => {
     if (store.isKeyBefore(slot, range.key)) return false;
     if (part.isFull) {
-      rest = { key: range.key, rangeEnd: keyAfter(store.keyOf(store.newestOf(slot))) };
+      rest = { key: range.key, rangeEnd: keyAfter(store.keyOf(store.newestVersionOf(slot))) };
       return false;
     }
     part.add(store.versionAt(slot, revisionPoint));

@@ -193,7 +193,7 @@ export class RangeView implements PinningReader {
       this.advance();
       if (this.effort.add(0)) yield;
     }
-    pins.remove(this);
+    pins.removeReader(this);
     this.charge(0);
   }
 

@@ -130,7 +130,7 @@ export function keysInOrder(
   slots: ReadonlySet<number>,
   after: Uint8Array,
 ): Uint8Array[] {
-  const keyOf = (slot: number): Uint8Array => store.keyOf(store.newestOf(slot));
+  const keyOf = (slot: number): Uint8Array => store.keyOf(store.newestVersionOf(slot));
   if (slots.size <= DIRECT_SORT_KEYS_MAX) {
     const compare = (a: Uint8Array, b: Uint8Array): number => {
       store.work += 2 + (a.length >>> 9);

@@ -120,7 +120,7 @@ export class VersionCheck {
    * Adds a key's only version. Keys may come in any order. A duplicate key is detected later,
    * because it changes the state hash.
    */
-  addSingle(version: SingleVersion): void {
+  addSingleVersionKey(version: SingleVersion): void {
     const { key, value, modRevision } = version;
     this.#endKey();
     this.#lastHashInput =

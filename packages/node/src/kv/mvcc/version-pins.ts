@@ -60,7 +60,7 @@ interface PinnedStore {
  */
 export class VersionPins {
   /** The number of versions that only pins keep in memory. */
-  droppedCount = 0;
+  pinnedOnlyCount = 0;
   readonly #store: PinnedStore;
   readonly #free: (version: number) => void;
   /** Pin counts by version, in chunks that are allocated at first use. */
@@ -100,7 +100,7 @@ export class VersionPins {
   }
 
   /** Call once `reader` has no pins left. */
-  remove(reader: PinningReader): void {
+  removeReader(reader: PinningReader): void {
     this.#readers.delete(reader);
     if (this.#chargedBytes > 0) this.#chargeReaders();
   }
@@ -128,20 +128,20 @@ export class VersionPins {
     const count = (counts[indexInChunk] ?? 0) - 1;
     counts[indexInChunk] = count === DROPPED_FROM_HISTORY_FLAG ? 0 : count;
     if (count !== DROPPED_FROM_HISTORY_FLAG) return false;
-    this.droppedCount -= 1;
+    this.pinnedOnlyCount -= 1;
     this.#retainedBytes -= VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
     this.#free(version);
     return true;
   }
 
   /** Frees a version that has left the history: now, or when its last pin is released. */
-  drop(version: number): void {
+  freeWhenUnpinned(version: number): void {
     const counts = this.#pinCounts[version >>> PIN_COUNT_CHUNK_BITS];
     const indexInChunk = version % (1 << PIN_COUNT_CHUNK_BITS);
     const count = counts?.[indexInChunk] ?? 0;
     if (counts === undefined || count === 0) return this.#free(version);
     counts[indexInChunk] = count + DROPPED_FROM_HISTORY_FLAG;
-    this.droppedCount += 1;
+    this.pinnedOnlyCount += 1;
     this.#retainedBytes += VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
   }
 
@@ -149,7 +149,7 @@ export class VersionPins {
    * Returns the revision up to which the sweep may go: it may free the versions that were
    * superseded before that revision. Invalidates scans that have delayed the sweep too much.
    */
-  sweepLimit(): number {
+  sweepLimitRevision(): number {
     const { compactRevision, supersededBytes } = this.#store;
     let limit = compactRevision;
     if (this.#scans.size === 0) return limit;

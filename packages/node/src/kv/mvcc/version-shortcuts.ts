@@ -8,7 +8,7 @@ export const VERSIONS_PER_SHORTCUT = 64;
 interface Shortcut {
   readonly revision: number;
   /** The numeric handle of the stored version that the shortcut points to. */
-  readonly version: number;
+  readonly versionId: number;
 }
 
 /**
@@ -21,7 +21,7 @@ interface Shortcut {
  */
 export class VersionShortcuts {
   /** Versions that {@link findFirstAfter} has walked past, in total. */
-  steps = 0;
+  walkedVersionCount = 0;
   readonly #versions: VersionTable;
   /** Each key's shortcuts, oldest first, by the key's slot (id). */
   readonly #byKey = new Map<number, readonly Shortcut[]>();
@@ -39,14 +39,14 @@ export class VersionShortcuts {
     const shortcuts = this.#byKey.get(slot) ?? [];
     const position = countWhile(shortcuts, (shortcut) => shortcut.revision <= revision);
     const added: Shortcut[] = [];
-    let at = shortcuts[position]?.version ?? from;
+    let at = shortcuts[position]?.versionId ?? from;
     for (let steps = 1; ; steps++) {
       const previous = versions.previousOf(at);
       if (previous === NO_SLOT || versions.modRevisionOf(previous) <= revision) break;
       at = previous;
-      this.steps += 1;
+      this.walkedVersionCount += 1;
       if (steps % VERSIONS_PER_SHORTCUT > 0) continue;
-      added.push({ revision: versions.modRevisionOf(at), version: at });
+      added.push({ revision: versions.modRevisionOf(at), versionId: at });
     }
     if (added.length > 0) {
       this.#byKey.set(

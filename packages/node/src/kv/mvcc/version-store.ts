@@ -105,7 +105,7 @@ export class VersionStore {
   });
   readonly #keys = new KeyTable();
   readonly #index: KeyIndex = new KeyIndex((slot, key) =>
-    this.#values.hasKey(this.#locationOfKey(slot), key),
+    this.#values.keyEquals(this.#locationOfKey(slot), key),
   );
   readonly #keyOrder: KeyOrder = new KeyOrder({
     compare: (slot, key) => this.#values.compareKey(this.#locationOfKey(slot), key),
@@ -153,7 +153,7 @@ export class VersionStore {
   get oldVersionCount(): number {
     return (
       this.#totalsBeforeHiddenWrites?.oldVersionCount ??
-      this.#versions.count - this.#keyCount - this.pins.droppedCount
+      this.#versions.count - this.#keyCount - this.pins.pinnedOnlyCount
     );
   }
 
@@ -237,12 +237,12 @@ export class VersionStore {
 
   /** The version that the key in `slot` had at `point`, or {@link NO_SLOT} if it did not exist. */
   versionAt(slot: number, point: RevisionPoint): number {
-    const version = this.changeAt(slot, point);
+    const version = this.versionOrDeletionAt(slot, point);
     return version === NO_SLOT || this.#versions.isDeletion(version) ? NO_SLOT : version;
   }
 
   /** Like {@link versionAt}, but the version may be a deletion that has not been freed. */
-  changeAt(slot: number, { revision, sub }: RevisionPoint): number {
+  versionOrDeletionAt(slot: number, { revision, sub }: RevisionPoint): number {
     const versions = this.#versions;
     let steps = 0;
     for (let at = this.#keys.newestOf(slot); at !== NO_SLOT; at = versions.previousOf(at)) {
@@ -268,14 +268,14 @@ export class VersionStore {
 
   /** The key's first change at or after `revision`, which must not be compacted, or {@link NO_SLOT}. */
   firstChangeFrom(slot: number, revision: number): number {
-    const newest = this.newestOf(slot);
+    const newest = this.newestVersionOf(slot);
     return this.modRevisionOf(newest) < revision
       ? NO_SLOT
       : this.#seekWithShortcuts(slot, newest, revision - 1);
   }
 
   /** The newest version of the key in `slot`, which may be a deletion. */
-  newestOf(slot: number): number {
+  newestVersionOf(slot: number): number {
     return this.#keys.newestOf(slot);
   }
 
@@ -543,7 +543,7 @@ export class VersionStore {
    */
   sweep(changesMax: number, retainFrom: number = Infinity): boolean {
     if (this.#readerCount > 0) return false;
-    const limit = this.pins.sweepLimit();
+    const limit = this.pins.sweepLimitRevision();
     let changesLeft = changesMax;
     for (; changesLeft > 0; changesLeft--) {
       const { start, end } = this.#changes;
@@ -566,7 +566,7 @@ export class VersionStore {
     const deletion = this.isDeletion(version) ? version : this.olderOf(version);
     if (deletion === NO_SLOT || !this.isDeletion(deletion)) return;
     const revision = this.modRevisionOf(deletion);
-    if (revision < summary.since) return;
+    if (revision < summary.sinceRevision) return;
     const older = this.olderOf(deletion);
     // If the same revision also put the key, that put is discarded too, so the summary cannot
     // describe the change as exactly one delete.
@@ -580,9 +580,9 @@ export class VersionStore {
   }
 
   #seekWithShortcuts(slot: number, from: number, revision: number): number {
-    const before = this.#shortcuts.steps;
+    const before = this.#shortcuts.walkedVersionCount;
     const version = this.#shortcuts.findFirstAfter(slot, from, revision);
-    this.work += this.#shortcuts.steps - before;
+    this.work += this.#shortcuts.walkedVersionCount - before;
     return version;
   }
 
@@ -611,7 +611,7 @@ export class VersionStore {
     if (this.isDeletion(version)) this.#deletionBytes -= bytes;
     this.#freedBytes += bytes;
     if (bytes >= LARGE_PAIR_BYTES) this.#grownBytes -= bytes;
-    this.pins.drop(version);
+    this.pins.freeWhenUnpinned(version);
   }
 
   #releaseMemory(version: number): void {
@@ -656,7 +656,7 @@ export class VersionStore {
     this.#keyCount -= 1;
     this.#payloadBytes -= bytes;
     this.#oldVersionBytes += bytes;
-    this.#hash.remove(this.#hashInputOf(version, bytes - this.#values.lengthAt(location)));
+    this.#hash.remove(this.#hashInputOf(version, bytes - this.#values.valueLengthAt(location)));
   }
 
   #hashInputOf(version: number, keyBytes: number): Float64Array {

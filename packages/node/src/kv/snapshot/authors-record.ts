@@ -1,7 +1,7 @@
 /*
  * Encodes and decodes the snapshot record {@link TAG_AUTHORS}. It lists the authors (users who have
- * written keys), each as a numeric id and a name. Its header also stores `firstTimed`: the revision
- * and time of the first command that carried a wall-clock time.
+ * written keys), each as a numeric id and a name. Its header also stores `firstTimedRevision`: the
+ * revision and time of the first command that carried a wall-clock time.
  */
 import { isAccessName } from "@quorate/wire";
 import { AUTHOR_TABLE_CAPACITY } from "../state/authors.ts";
@@ -15,13 +15,13 @@ import { TAG_AUTHORS } from "../encoding/snapshot-format.ts";
 
 const HEADER_BYTES = 21;
 
-export function encodeAuthors({ authors, firstTimed }: KvState): Uint8Array {
+export function encodeAuthors({ authors, firstTimedRevision }: KvState): Uint8Array {
   const list = authors.list();
   const block = new BlockBuilder(HEADER_BYTES);
   const headerAt = block.reserve(HEADER_BYTES);
   block.view.setUint8(headerAt, TAG_AUTHORS);
-  setSafeInteger(block.view, headerAt + 1, firstTimed?.revision ?? 0);
-  setSafeInteger(block.view, headerAt + 9, firstTimed?.timeMs ?? 0);
+  setSafeInteger(block.view, headerAt + 1, firstTimedRevision?.revision ?? 0);
+  setSafeInteger(block.view, headerAt + 9, firstTimedRevision?.timeMs ?? 0);
   block.view.setUint32(headerAt + 17, list.length);
   for (const [author, name] of list) {
     const at = block.reserve(5 + name.length);
@@ -39,7 +39,7 @@ export function readAuthors(reader: RecordReader, state: KvState): void {
   if (revision > state.revision || timeMs > STAMP_TIME_MAX_MS || count > AUTHOR_TABLE_CAPACITY) {
     throw damagedSnapshotError(malformed);
   }
-  state.firstTimed = timeMs === 0 ? null : { revision, timeMs };
+  state.firstTimedRevision = timeMs === 0 ? null : { revision, timeMs };
   for (let left = count; left > 0; left--) {
     const [author, name] = [reader.u32(), reader.text(reader.u8())];
     const isAscending = author > state.authors.lastNumber && author <= AUTHOR_NUMBER_MAX;

@@ -11,7 +11,7 @@ import {
 export interface BlockHandlers {
   onPreamble(view: DataView): void;
   /** Called for each block header, including that of an empty block. */
-  onBlockHead(): void;
+  onBlockHeader(): void;
   onRecords(reader: RecordReader): void;
 }
 
@@ -55,7 +55,7 @@ export class BlockReader {
         this.#handlers.onPreamble(view);
         break;
       case "blockHead": {
-        this.#handlers.onBlockHead();
+        this.#handlers.onBlockHeader();
         const bodyBytes = view.getUint32(0);
         if (bodyBytes > BLOCK_BODY_MAX_BYTES) {
           throw damagedSnapshotError(`a block of ${bodyBytes} bytes is too large`);

@@ -16,10 +16,13 @@ import type { RecordReader } from "../encoding/record-reader.ts";
 import { damagedSnapshotError } from "../encoding/snapshot-error.ts";
 import { TAG_COMPACTED_DELETES } from "../encoding/snapshot-format.ts";
 
-export function writeDeletes(block: BlockBuilder, { since, spans }: CompactedDeletes): void {
+export function writeDeletes(
+  block: BlockBuilder,
+  { sinceRevision, spans }: CompactedDeletes,
+): void {
   const headerOffset = block.reserve(13);
   block.view.setUint8(headerOffset, TAG_COMPACTED_DELETES);
-  setSafeInteger(block.view, headerOffset + 1, since + 1);
+  setSafeInteger(block.view, headerOffset + 1, sinceRevision + 1);
   block.view.setUint32(headerOffset + 9, spans.length);
   for (const { first, last, revision, sub } of spans) {
     const at = block.reserve(14 + first.length + last.length);

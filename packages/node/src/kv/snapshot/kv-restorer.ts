@@ -84,7 +84,7 @@ export class KvRestorer implements StateRestorer {
   #hasApplication = false;
   readonly #blocks = new BlockReader({
     onPreamble: (view) => (this.#state.level = readLevel(view)),
-    onBlockHead: () => {
+    onBlockHeader: () => {
       if (this.#summary !== null) throw damagedSnapshotError("bytes follow the trailer");
     },
     onRecords: (reader) => this.#readRecords(reader),
@@ -257,7 +257,7 @@ export class KvRestorer implements StateRestorer {
       throw damagedSnapshotError("a key has the layout of an older format");
     }
     const version = readSingleVersion(reader);
-    check.addSingle(version);
+    check.addSingleVersionKey(version);
     this.#versionRestorer?.addSingleVersionKey(version);
   }
 

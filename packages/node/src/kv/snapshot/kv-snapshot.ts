@@ -139,10 +139,12 @@ export class KvSnapshot implements StateSnapshot {
     this.#access = hasFeature(state, "access") ? state.access : null;
     this.#epochs = state.epochs;
     this.#servesEtcd = state.servesEtcd;
-    const { since, spans } = versions.compactedDeletes;
+    const { sinceRevision, spans } = versions.compactedDeletes;
     const hasDeletes =
-      content === "whole" && hasFeature(state, "compactedDeletes") && since < compactRevision;
-    this.#compactedDeletes = hasDeletes ? new CompactedDeletes(since, spans) : null;
+      content === "whole" &&
+      hasFeature(state, "compactedDeletes") &&
+      sinceRevision < compactRevision;
+    this.#compactedDeletes = hasDeletes ? new CompactedDeletes(sinceRevision, spans) : null;
     const hasTimesAndAuthors = hasFeature(state, "stamps");
     this.#authors = hasTimesAndAuthors ? encodeAuthors(state) : null;
     this.#rowBytes = hasTimesAndAuthors ? STAMPED_ROW_BYTES : VERSION_ROW_BYTES;
@@ -154,11 +156,11 @@ export class KvSnapshot implements StateSnapshot {
     this.#appliedIndex = appliedIndex;
     this.#sessionCount = sessions.count;
     this.#unwrittenReplies = sessions.applicationReplies.list().toReversed();
-    this.#sessions = sessions.byActivity();
+    this.#sessions = sessions.leastRecentlyActiveFirst();
     this.#leases = leases.copy();
     this.#application = application === null ? null : new ApplicationWriter(application);
     versions.beginReading();
-    sessions.beforeChange = [...sessions.beforeChange, this.#beforeSessionChange];
+    sessions.beforeChangeListeners = [...sessions.beforeChangeListeners, this.#beforeSessionChange];
   }
 
   read(maxBytes: number): Uint8Array | null {
@@ -190,7 +192,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#stage = "ended";
     const { versions, sessions } = this.#state;
     versions.endReading();
-    sessions.beforeChange = sessions.beforeChange.filter(
+    sessions.beforeChangeListeners = sessions.beforeChangeListeners.filter(
       (listener) => listener !== this.#beforeSessionChange,
     );
     this.#unwrittenReplies.length = 0;
@@ -308,7 +310,7 @@ export class KvSnapshot implements StateSnapshot {
         return false;
       }
       scanned += 1;
-      lastScannedVersion = versions.newestOf(slot);
+      lastScannedVersion = versions.newestVersionOf(slot);
       this.#findVersions(slot);
       bytesLeft = this.#moveKeyVersionsToBlock(bytesLeft);
       return true;
@@ -348,7 +350,7 @@ export class KvSnapshot implements StateSnapshot {
       return;
     }
     let oldestRevision = Infinity;
-    for (let at = versions.newestOf(slot); at !== NO_SLOT; at = versions.olderOf(at)) {
+    for (let at = versions.newestVersionOf(slot); at !== NO_SLOT; at = versions.olderOf(at)) {
       const modRevision = versions.modRevisionOf(at);
       if (modRevision > revision) continue;
       if (modRevision >= this.#compactRevision) {

@@ -12,14 +12,14 @@ export function resetForRestoredCluster(state: KvState, revision: number, index:
   const { sessions, leases, versions } = state;
   // Close all client sessions. Their cached replies, which deduplicate retries, lack every request
   // made after the backup.
-  for (const { id } of Array.from(sessions.byActivity())) sessions.close(id);
+  for (const { id } of Array.from(sessions.leastRecentlyActiveFirst())) sessions.close(id);
   // Give every lease its full TTL again, because no holder could renew while the cluster was down.
-  for (const { id, ttlMs } of leases.copy()) leases.extend(id, state.clusterTimeMs + ttlMs);
+  for (const { id, ttlMs } of leases.copy()) leases.setExpiry(id, state.clusterTimeMs + ttlMs);
   state.revision = revision;
   // Compact all history. Otherwise a watch could resume from an earlier revision without noticing
   // that the restore undid later changes.
   versions.compact(revision);
   state.epochs = [];
-  state.firstTimed = null;
+  state.firstTimedRevision = null;
   state.appliedIndex = index;
 }

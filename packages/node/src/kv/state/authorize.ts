@@ -83,7 +83,7 @@ function checkLeasedKeyLimit(
   for (const permission of permissions) {
     if (permission.kind !== "writeLease" || leaseIds.has(permission.leaseId)) continue;
     leaseIds.add(permission.leaseId);
-    leasedKeyCount += leases.keysOf(permission.leaseId).size;
+    leasedKeyCount += leases.keySlotsOf(permission.leaseId).size;
   }
   if (leasedKeyCount <= LIMITS.scannedKeys.value) return null;
   const message = `the leases of one request can have at most ${LIMITS.scannedKeys.value} keys: split the request`;
@@ -124,7 +124,7 @@ function isGranted(state: LeaseState, rights: Rights, permission: RequiredPermis
  */
 function mayWriteLease(state: LeaseState, rights: Rights, id: LeaseId): boolean {
   const { leases } = state;
-  if (leases.keysOf(id).size > 0) return coversLease(state, rights.writable, id);
+  if (leases.keySlotsOf(id).size > 0) return coversLease(state, rights.writable, id);
   const owner = leases.find(id)?.owner ?? NO_OWNER;
   return owner === NO_OWNER || owner === rights.owner;
 }
@@ -137,7 +137,7 @@ function coversLease(
   if (permittedKeys.coversAll) return true;
   return leases.everyKey(id, permittedKeys, (slot) => {
     versions.work += KEY_CHECK_WORK;
-    return permittedKeys.has(versions.keyOf(versions.newestOf(slot)));
+    return permittedKeys.has(versions.keyOf(versions.newestVersionOf(slot)));
   });
 }
 

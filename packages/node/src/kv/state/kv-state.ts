@@ -68,10 +68,10 @@ export class KvState {
    * The revision and time of the first command that carried a wall-clock time. Commands from before
    * a restore of the cluster do not count.
    */
-  firstTimed: TimedRevision | null = null;
+  firstTimedRevision: TimedRevision | null = null;
   /**
-   * A large write that is being applied in steps (see {@link stage}), and the state's digests from
-   * before it began.
+   * A large write that is being applied in steps (see {@link stageWrites}), and the state's digests
+   * from before it began.
    */
   #staged: {
     readonly writes: Steps;
@@ -101,12 +101,12 @@ export class KvState {
   }
 
   /**
-   * Stages the writes of the next revision, so that {@link advance} can apply them a little at a
-   * time. Readers do not see them yet, because readers use {@link revision}, which has not been
-   * incremented. Staging cannot be undone: {@link write} must finish these writes before any other
-   * change to the keys.
+   * Stages the writes of the next revision, so that {@link advanceStagedWrites} can apply them a
+   * little at a time. Readers do not see them yet, because readers use {@link revision}, which has
+   * not been incremented. Staging cannot be undone: {@link write} must finish these writes before
+   * any other change to the keys.
    */
-  stage(writes: Steps): void {
+  stageWrites(writes: Steps): void {
     const digestsBefore = { whole: this.digest(), current: this.digest("current") };
     this.#staged = { writes, digestsBefore };
     this.versions.hideWrites();
@@ -114,7 +114,7 @@ export class KvState {
   }
 
   /** Continues the staged writes for about `work` work units. Returns whether any are left. */
-  advance(work: number): boolean {
+  advanceStagedWrites(work: number): boolean {
     return this.#staged !== null && this.pacer.run(this.#staged.writes, work).done !== true;
   }
 
@@ -190,7 +190,7 @@ export class KvState {
     versions.endRestore(totals);
     if (leases.count === 0) return;
     versions.visitFrom(new Uint8Array(0), (slot) => {
-      const newest = versions.newestOf(slot);
+      const newest = versions.newestVersionOf(slot);
       const lease = versions.hasLease(newest) ? leaseIdOf(versions.fieldsOf(newest)) : null;
       if (lease !== null) leases.attach(lease, slot);
       return true;
@@ -199,7 +199,7 @@ export class KvState {
 
   /** Removes a lease and deletes its keys, if any, in key order and in one revision. */
   endLease(id: LeaseId): void {
-    const hasKeys = this.leases.keysOf(id).size > 0;
+    const hasKeys = this.leases.keySlotsOf(id).size > 0;
     this.write(this.deleteKeysOf(id));
     if (hasKeys) this.revision += 1;
     this.leases.remove(id);
@@ -211,7 +211,9 @@ export class KvState {
    */
   *deleteKeysOf(id: LeaseId): Steps {
     const { versions, pacer } = this;
-    const keyVersions = [...this.leases.keysOf(id)].map((slot) => versions.newestOf(slot));
+    const keyVersions = [...this.leases.keySlotsOf(id)].map((slot) =>
+      versions.newestVersionOf(slot),
+    );
     const sortedVersions =
       keyVersions.length > 1 ? yield* sortedByKey(versions, keyVersions, pacer) : keyVersions;
     versions.work += LEASE_REMOVAL_WORK;
@@ -238,7 +240,7 @@ export class KvState {
   #saveVisibleKeys(id: LeaseId): void {
     const { keysBeforePendingWrite } = this.leases;
     if (keysBeforePendingWrite === null || keysBeforePendingWrite.has(id)) return;
-    const keys = this.leases.keysOf(id);
+    const keys = this.leases.keySlotsOf(id);
     this.versions.work += keys.size;
     keysBeforePendingWrite.set(id, new Set(keys));
   }

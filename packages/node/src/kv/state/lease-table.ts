@@ -33,7 +33,7 @@ export interface OwnedLease extends Lease {
 interface LeaseWithKeys extends OwnedLease {
   endsAtMs: number;
   /** The attached keys. Each is given as its slot: the number that identifies the key in the store. */
-  readonly keys: Set<number>;
+  readonly keySlots: Set<number>;
 }
 
 /**
@@ -42,12 +42,15 @@ interface LeaseWithKeys extends OwnedLease {
  */
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, LeaseWithKeys>();
-  /** Cached results of {@link everyKey}, keyed by the set that {@link keysOf} returns. */
+  /** Cached results of {@link everyKey}, keyed by the set that {@link keySlotsOf} returns. */
   readonly #permissionCaches = new WeakMap<ReadonlySet<number>, LeasePermissionCache>();
   readonly #hash: StateHash;
   readonly #hashInput = new Float64Array(6);
   readonly #hashInputWithoutOwner = this.#hashInput.subarray(0, 5);
-  /** No lease expires before this time, so {@link expiredAt} need not scan the leases until then. */
+  /**
+   * No lease expires before this time, so {@link leasesExpiredAt} need not scan the leases until
+   * then.
+   */
   #earliestPossibleExpiryMs = Infinity;
   /**
    * While a large write is being applied in several steps, the keys that each affected lease had
@@ -83,13 +86,13 @@ export class LeaseTable {
   /** Whether all leases together have more than `count` keys. */
   hasMoreKeysThan(count: number): boolean {
     let left = count;
-    for (const { keys } of this.#leases.values()) if ((left -= keys.size) < 0) return true;
+    for (const { keySlots } of this.#leases.values()) if ((left -= keySlots.size) < 0) return true;
     return false;
   }
 
   /** Slots of the keys attached to a lease. */
-  keysOf(id: LeaseId): ReadonlySet<number> {
-    return this.keysBeforePendingWrite?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
+  keySlotsOf(id: LeaseId): ReadonlySet<number> {
+    return this.keysBeforePendingWrite?.get(id) ?? this.#leases.get(id)?.keySlots ?? new Set();
   }
 
   /**
@@ -98,11 +101,11 @@ export class LeaseTable {
    * check may be skipped.
    */
   everyKey(id: LeaseId, cacheKey: object, isPermitted: (slot: number) => boolean): boolean {
-    const keys = this.keysOf(id);
+    const keys = this.keySlotsOf(id);
     if (!LeasePermissionCache.isWorthwhile(keys)) return [...keys].every(isPermitted);
     const cache = this.#permissionCaches.get(keys) ?? new LeasePermissionCache(keys);
     this.#permissionCaches.set(keys, cache);
-    return cache.every(cacheKey, isPermitted);
+    return cache.everyKey(cacheKey, isPermitted);
   }
 
   /** The ids of all leases, in no particular order. */
@@ -141,13 +144,13 @@ export class LeaseTable {
   }
 
   add(lease: OwnedLease): void {
-    this.#leases.set(lease.id, { ...lease, keys: new Set() });
+    this.#leases.set(lease.id, { ...lease, keySlots: new Set() });
     this.#hash.add(this.#hashInputOf(lease));
     this.#earliestPossibleExpiryMs = Math.min(this.#earliestPossibleExpiryMs, lease.endsAtMs);
   }
 
   /** Sets the expiry time of an existing lease. */
-  extend(id: LeaseId, endsAtMs: number): void {
+  setExpiry(id: LeaseId, endsAtMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#hash.remove(this.#hashInputOf(lease));
@@ -164,7 +167,7 @@ export class LeaseTable {
   }
 
   /** The expired leases, ordered by expiry time. */
-  expiredAt(clusterTimeMs: number): IteratorObject<Lease> {
+  leasesExpiredAt(clusterTimeMs: number): IteratorObject<Lease> {
     if (clusterTimeMs < this.#earliestPossibleExpiryMs) return [].values();
     const due: Lease[] = [];
     let earliestExpiryMs = Infinity;
@@ -179,12 +182,12 @@ export class LeaseTable {
 
   /** Attaches the key in `slot` to an existing lease. */
   attach(id: LeaseId, slot: number): void {
-    const keys = this.#leases.get(id)?.keys.add(slot);
+    const keys = this.#leases.get(id)?.keySlots.add(slot);
     if (keys !== undefined) this.#permissionCaches.get(keys)?.onKeyAttached(slot);
   }
 
   detach(id: LeaseId, slot: number): void {
-    this.#leases.get(id)?.keys.delete(slot);
+    this.#leases.get(id)?.keySlots.delete(slot);
   }
 
   /** A lease's input to the state hash. The array is reused by the next call. */

@@ -111,7 +111,7 @@ export class SessionTable {
    * Listeners that are called before a session is changed or removed. Each snapshot in progress has
    * a listener here.
    */
-  beforeChange: readonly ((session: Session) => void)[] = [];
+  beforeChangeListeners: readonly ((session: Session) => void)[] = [];
 
   /** @param hash The store's state hash, to which {@link updateHash} adds the sessions. */
   constructor(hash: StateHash) {
@@ -126,7 +126,7 @@ export class SessionTable {
    * The number of stored responses that exceed their session's allowance, summed over all sessions.
    * Each session's allowance is {@link GUARANTEED_REPLIES_PER_SESSION}.
    */
-  get extraReplies(): number {
+  get excessReplyCount(): number {
     return this.#extraReplies;
   }
 
@@ -143,7 +143,7 @@ export class SessionTable {
    * Iterates from the least to the most recently active session. The iterator stays valid while
    * sessions change: one that becomes active moves to the end, and may be visited again.
    */
-  byActivity(): IterableIterator<Session> {
+  leastRecentlyActiveFirst(): IterableIterator<Session> {
     return this.#sessions.values();
   }
 
@@ -208,7 +208,7 @@ export class SessionTable {
   touch(id: number, ackedBelow: number, now: CommandTime): Session | null {
     const session = this.#find(id);
     if (session === undefined) return null;
-    for (const listener of this.beforeChange) listener(session);
+    for (const listener of this.beforeChangeListeners) listener(session);
     if (session.hashSums !== null) this.#unhashedSessions.add(session);
     this.#removeFromHash(session);
     session.lastActiveIndex = now.index;
@@ -311,7 +311,7 @@ export class SessionTable {
   }
 
   #remove(session: MutableSession): void {
-    for (const listener of this.beforeChange) listener(session);
+    for (const listener of this.beforeChangeListeners) listener(session);
     this.#sessions.delete(session.id);
     for (const [, response] of session.responses.entries()) this.#dropApplicationReply(response);
     this.#extraReplies -= extraRepliesOf(session);

@@ -86,7 +86,7 @@ function mayBeRefused({ versions, leases, clusterTimeMs }: KvState, put: PutOper
   if ((ignoreValue || ignoreLease) && versions.find(key) === NO_SLOT) return true;
   if (lease === null) return false;
   return (
-    !leases.isAlive(lease, clusterTimeMs) || leases.keysOf(lease).size >= LIMITS.leaseKeys.value
+    !leases.isAlive(lease, clusterTimeMs) || leases.keySlotsOf(lease).size >= LIMITS.leaseKeys.value
   );
 }
 

@@ -119,7 +119,7 @@ export class TransactionRun {
   }
 
   /** A generator that makes the transaction's writes, and yields wherever the event loop may run. */
-  writes(): Steps {
+  writeInSteps(): Steps {
     return this.#draft.commit();
   }
 
@@ -130,7 +130,7 @@ export class TransactionRun {
   finish(): TransactionOutcome | StoreRefusal {
     while (this.#result === null) this.advance(Infinity);
     if ("code" in this.#result) return this.#result;
-    if (this.writeCount > 0) this.#state.write(this.writes());
+    if (this.writeCount > 0) this.#state.write(this.writeInSteps());
     return { hasChanged: this.#draft.hasWrites, answer: this.#isOverLimit ? null : this.#result };
   }
 
@@ -230,7 +230,7 @@ export class TransactionRun {
       if (isMissing) return { code: "keyNotFound" };
       if (lease === null) continue;
       if (!leases.isAlive(lease, clusterTimeMs)) return { code: "leaseNotFound" };
-      const isFull = leases.keysOf(lease).size >= LIMITS.leaseKeys.value;
+      const isFull = leases.keySlotsOf(lease).size >= LIMITS.leaseKeys.value;
       if (isFull && !this.#hasExactLimits) return LEASE_IS_FULL;
     }
     return null;
@@ -253,7 +253,7 @@ export class TransactionRun {
     for (const lease of leaseIds) {
       const remainingCapacity = Math.max(
         0,
-        LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size,
+        LIMITS.leaseKeys.value - this.#state.leases.keySlotsOf(lease).size,
       );
       if (steps.length <= remainingCapacity) continue;
       addedKeysByLease ??= yield* this.#draft.keysAddedToLeases();
@@ -292,9 +292,9 @@ export class TransactionRun {
     if (this.#isOverLimit) return { kind: "range", kvs: [], count: 0, more: false };
     const visit = (visitor: VersionVisitor): Steps<void> =>
       this.#visit(step, step.revision, visitor);
-    const { versions, count, more } = yield* selectAll(this.#draft, step, visit, this.#pacer);
+    const { versionIds, count, more } = yield* selectAll(this.#draft, step, visit, this.#pacer);
     if (step.sortTarget !== "key") this.#store.work += SORT_WORK_PER_RECORD * count;
-    return { kind: "range", kvs: this.#buildRecords(versions, !step.keysOnly), count, more };
+    return { kind: "range", kvs: this.#buildRecords(versionIds, !step.keysOnly), count, more };
   }
 
   *#deleteRange(step: Extract<LeafOperation, { kind: "deleteRange" }>): Steps<OperationAnswer> {

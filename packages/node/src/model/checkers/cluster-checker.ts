@@ -54,7 +54,7 @@ interface ObservedProcess {
   view: RaftView;
   lastApplied: LogIndex;
   /** An operator requested a membership change in this event loop iteration. */
-  isChangeRequested: boolean;
+  isMemberChangeRequested: boolean;
   /** The term in which it last sent TimeoutNow. */
   transferTerm: Term | null;
   /**
@@ -133,7 +133,7 @@ export class ClusterChecker {
    * The new checker inherits only the entries that the nodes with these disks know to be committed.
    * Running processes whose disks were not replaced move to the new checker.
    */
-  fork(disks: ReadonlyMap<NodeId, SimDisk>): ClusterChecker {
+  forkAfterRollback(disks: ReadonlyMap<NodeId, SimDisk>): ClusterChecker {
     const processes = [...this.#processes.values()].filter(
       ({ node }) => disks.get(node) === this.#disks.get(node),
     );
@@ -204,7 +204,7 @@ export class ClusterChecker {
       configurations: new ConfigurationMirror(),
       view,
       lastApplied: core.view().lastApplied,
-      isChangeRequested: false,
+      isMemberChangeRequested: false,
       transferTerm: null,
       stepMonitor: null,
     };
@@ -226,11 +226,11 @@ export class ClusterChecker {
   }
 
   /** `node` has restored a snapshot that ends at `index`. */
-  restored(node: NodeId, index: LogIndex, stateHash: string): void {
+  snapshotRestored(node: NodeId, index: LogIndex, stateHash: string): void {
     const observed = this.#processes.get(node);
     if (observed === undefined) return;
     observed.lastApplied = index;
-    this.ledger.restored(node, index, stateHash);
+    this.ledger.snapshotRestored(node, index, stateHash);
   }
 
   nodeCrashed(node: NodeId): void {
@@ -242,13 +242,13 @@ export class ClusterChecker {
    * configuration that the node appends in this event loop iteration is checked as if it were an
    * automatic promotion of a learner.
    */
-  changeRequested(node: NodeId): void {
+  memberChangeRequested(node: NodeId): void {
     const observed = this.#processes.get(node);
-    if (observed !== undefined) observed.isChangeRequested = true;
+    if (observed !== undefined) observed.isMemberChangeRequested = true;
   }
 
   /** The process of `node` has run a turn of its event loop. */
-  turnEnded(node: NodeId): void {
+  eventLoopTurnEnded(node: NodeId): void {
     const observed = this.#processes.get(node);
     if (observed !== undefined) this.#checkProcess(observed);
   }
@@ -292,7 +292,7 @@ export class ClusterChecker {
    * not yet vote for another node (Diss. §6.4.1). A server that is down counts towards that quorum,
    * because a restarted server refuses to vote for a while.
    */
-  leaseHeld(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
+  checkLeaseRead(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
     checkLeaseRead(node, read, this.history.highestSeenIndex);
     const committed = this.#committedConfigurationAt(commitIndex).configuration;
     checkLeaseQuorum(
@@ -325,7 +325,7 @@ export class ClusterChecker {
   }
 
   /** `node` has applied the next entry of its log. */
-  applied(node: NodeId, entry: LogEntry, result: KvResult | null, stateHash: string): void {
+  entryApplied(node: NodeId, entry: LogEntry, result: KvResult | null, stateHash: string): void {
     const observed = this.#processes.get(node);
     if (observed === undefined) return;
     if (this.ledger.lastIndex < entry.index) this.#checkProcess(observed);
@@ -335,7 +335,7 @@ export class ClusterChecker {
       () => `${node} applied entry ${entry.index} after entry ${observed.lastApplied}`,
     );
     observed.lastApplied = entry.index;
-    this.ledger.applied(node, entry, stateHash);
+    this.ledger.entryApplied(node, entry, stateHash);
     if (result !== null && this.checksStore) this.history.checkApplied(node, entry, result);
   }
 
@@ -350,7 +350,7 @@ export class ClusterChecker {
     this.#countSnapshotOverlaps(observed, before, view);
     const addedConfigurations = this.#updateMirrors(observed, before, view);
     this.#checkMembers(observed, before, view, addedConfigurations);
-    observed.isChangeRequested = false;
+    observed.isMemberChangeRequested = false;
     if (view.role === "leader") this.#checkLeader(observed, before, view);
     else if (before.role === "leader") this.#leaderDeposed(node, view);
     const previousCommitIndex = this.ledger.lastIndex;
@@ -436,11 +436,11 @@ export class ClusterChecker {
     if (view.currentTerm !== before.currentTerm) return;
     const base = this.#committedConfigurationAt(baseIndex);
     for (const appended of addedConfigurations) {
-      if (!observed.isChangeRequested) this.#checkPromoted(observed, view, appended);
+      if (!observed.isMemberChangeRequested) this.#checkPromoted(observed, view, appended);
       checkAppendedConfiguration({
         leader: node,
         leaderTerm: view.currentTerm,
-        before: configurations.lastBetween(baseIndex, appended.index) ?? base,
+        previous: configurations.lastBetween(baseIndex, appended.index) ?? base,
         appended,
         commitIndex: view.commitIndex,
         commitTerm: logMirror.entryAt(view.commitIndex)?.term ?? 0,
@@ -485,7 +485,10 @@ export class ClusterChecker {
     const before = configurations.lastBetween(baseIndex, appended.index) ?? base;
     for (const id of before.configuration.staging) {
       const peer = view.peers.find((one) => one.id === id);
-      const stagedAt = configurations.stagedAt(id, appended.index, { ...base, index: baseIndex });
+      const stagedAt = configurations.stagedAtIndex(id, appended.index, {
+        ...base,
+        index: baseIndex,
+      });
       if (peer === undefined || stagedAt === null) continue;
       if (appended.configuration.voters.includes(id)) checkCaughtUp(node, stagedAt, peer);
     }

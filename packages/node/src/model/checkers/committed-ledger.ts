@@ -92,7 +92,7 @@ export class CommittedLedger {
   }
 
   /** `node` has applied `entry`. `stateHash` is the hash of its state afterwards. */
-  applied(node: NodeId, entry: LogEntry, stateHash: string): void {
+  entryApplied(node: NodeId, entry: LogEntry, stateHash: string): void {
     const recorded = this.#at(entry.index);
     requireInvariant(
       recorded !== undefined && isSameEntry(recorded.entry, entry),
@@ -112,7 +112,7 @@ export class CommittedLedger {
   /**
    * `node` has restored a snapshot. Its state must equal that of applying the log up to `index`.
    */
-  restored(node: NodeId, index: LogIndex, stateHash: string): void {
+  snapshotRestored(node: NodeId, index: LogIndex, stateHash: string): void {
     const isStart = index === this.startIndex;
     if (isStart) this.#startStateHash ??= stateHash;
     requireInvariant(

@@ -52,7 +52,7 @@ export class ConfigurationMirror {
    * below `index`, which must have `id` in that list. Returns null if `id` was already listed in
    * `base`, the configuration at the start of this log.
    */
-  stagedAt(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
+  stagedAtIndex(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
     let earliestStagedIndex: LogIndex | null = null;
     for (const indexed of [base, ...this.allAfter(base.index)].toReversed()) {
       if (indexed.index >= index) continue;

@@ -9,7 +9,7 @@ export interface AppendedConfiguration {
   readonly leader: NodeId;
   readonly leaderTerm: Term;
   /** The previous configuration. */
-  readonly before: IndexedConfiguration;
+  readonly previous: IndexedConfiguration;
   readonly appended: IndexedConfiguration;
   readonly commitIndex: LogIndex;
   /** Term of the entry at `commitIndex`. */
@@ -24,26 +24,26 @@ export interface AppendedConfiguration {
  * - Every quorum of the previous configuration overlaps every quorum of the next.
  */
 export function checkAppendedConfiguration(change: AppendedConfiguration): void {
-  const { leader, leaderTerm, before, appended, commitIndex, commitTerm } = change;
+  const { leader, leaderTerm, previous, appended, commitIndex, commitTerm } = change;
   requireInvariant(
-    before.index <= commitIndex,
+    previous.index <= commitIndex,
     "Configuration Safety",
     () =>
       `${leader} appended a configuration at ${appended.index} while the one at ` +
-      `${before.index} is uncommitted`,
+      `${previous.index} is uncommitted`,
   );
   // A leader may leave a joint configuration before it has committed an entry of its term. That is
   // safe, because any other leader would append the same final configuration.
   requireInvariant(
-    commitTerm === leaderTerm || before.configuration.votersOutgoing.length > 0,
+    commitTerm === leaderTerm || previous.configuration.votersOutgoing.length > 0,
     "Configuration Safety",
     () => `${leader} changes members before it committed an entry of its term ${leaderTerm}`,
   );
   requireInvariant(
-    quorumsOverlap(before.configuration, appended.configuration),
+    quorumsOverlap(previous.configuration, appended.configuration),
     "Configuration Safety",
     () =>
-      `${leader} goes from ${describe(before.configuration)} to ` +
+      `${leader} goes from ${describe(previous.configuration)} to ` +
       `${describe(appended.configuration)}: their quorums do not overlap`,
   );
 }

@@ -10,8 +10,8 @@ export interface DurableState {
 }
 
 /**
- * Rules for durable state, across crashes: the term never decreases, the vote in a term never
- * changes, no entry has a later term than the stored one, and the commit index is within the log.
+ * Rules for durable state, which hold across crashes. The term never decreases. The vote in a term
+ * never changes. No entry's term is later than the stored term. The commit index is within the log.
  */
 export function checkDurableProgress(node: NodeId, before: HardState, after: DurableState): void {
   const { currentTerm, votedFor, commitIndex } = after.hardState;

@@ -196,7 +196,7 @@ export class History {
     const expiredSession = this.#knownExpiredSessionByUniqueChange.get(identity) ?? 0;
     // Session ids are random, so tell which session is newer by the indexes of the entries that
     // opened them.
-    const openedAt = this.sessions.openedAt(sessionId);
+    const openedAt = this.sessions.openedAtIndex(sessionId);
     requireInvariant(
       openedAt > expiredSession,
       "Exactly Once",
@@ -237,7 +237,7 @@ export class History {
    * Registers a change as unique: no other client sends it, and it must take effect only once.
    * `expiredSession` is the newest session that its client knows to have expired; 0: none.
    */
-  registerUnique({ command }: Operation, expiredSession: LogIndex = 0): void {
+  registerUniqueChange({ command }: Operation, expiredSession: LogIndex = 0): void {
     if (command !== null) {
       this.#knownExpiredSessionByUniqueChange.set(bytesText(command), expiredSession);
     }

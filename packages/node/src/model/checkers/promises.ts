@@ -9,9 +9,10 @@ export interface DurableView {
 }
 
 /**
- * Checks the invariant "Durability Before Promise". A node may send a vote request, a vote or an
- * acknowledgement only once the term, vote or entries that it reports would survive a power cut
- * (Raft Figure 2: "Updated on stable storage before responding to RPCs").
+ * Checks the invariant "Durability Before Promise". Vote requests, votes and acknowledgements
+ * report a node's term, vote or entries. The node may send such a message only once the reported
+ * state would survive a power cut (Raft Figure 2: "Updated on stable storage before responding to
+ * RPCs").
  */
 export function checkDurableBeforeSend(
   node: NodeId,

@@ -127,7 +127,7 @@ export class SessionLedger {
    * Index of the entry that opened a session. Before version 3 of the store's data format, a
    * session's id was that index.
    */
-  openedAt(sessionId: number): LogIndex {
+  openedAtIndex(sessionId: number): LogIndex {
     return this.#openingIndexBySession.get(sessionId) ?? sessionId;
   }
 

@@ -204,7 +204,7 @@ export class StoreChecker {
     revision: number,
     answer: { readonly kvs: readonly unknown[]; readonly count: number; readonly more?: boolean },
   ): void {
-    const { kvs, count, more } = this.model.select(selection, revision);
+    const { kvs, count, more } = this.model.readRange(selection, revision);
     const expected = answer.more === undefined ? { kvs, count } : { kvs, count, more };
     const actual = toPlain(answer);
     requireInvariant(
@@ -245,7 +245,7 @@ export class StoreChecker {
   }
 
   #checkState(node: NodeId, machine: KvStateMachine, revision: number): void {
-    const expected = this.model.select(ALL_KEYS_SELECTION, revision).kvs;
+    const expected = this.model.readRange(ALL_KEYS_SELECTION, revision).kvs;
     const actual = toPlain(readEverything(machine, revision));
     requireInvariant(
       isDeepStrictEqual(actual, expected),

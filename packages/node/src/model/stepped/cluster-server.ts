@@ -227,15 +227,15 @@ export class ClusterServer {
 
   #drainOutput(): void {
     const proc = this.#runningProcess;
-    this.#checker?.turnEnded(this.id);
+    this.#checker?.eventLoopTurnEnded(this.id);
     for (;;) {
       while (proc.core.hasOutput()) {
         this.#handleOutput(proc, proc.core.takeOutput());
-        this.#checker?.turnEnded(this.id);
+        this.#checker?.eventLoopTurnEnded(this.id);
       }
       if (this.diskPace !== "atOnce" || !this.hasPendingWrite) break;
       this.#completeWrite(proc, this.isWriting("file") ? "file" : "batch");
-      this.#checker?.turnEnded(this.id);
+      this.#checker?.eventLoopTurnEnded(this.id);
     }
     this.#observer.stepped(this.id);
   }
@@ -284,7 +284,7 @@ export class ClusterServer {
     assert(!proc.isRestoring, `${this.id} applies while it restores a snapshot`);
     const result = entry.kind === "command" ? proc.machine.apply(entry) : null;
     proc.lastApplied = entry.index;
-    this.#checker?.applied(this.id, entry, result, proc.machine.stateHash());
+    this.#checker?.entryApplied(this.id, entry, result, proc.machine.stateHash());
     this.#observer.entryApplied(this.id, entry, result);
   }
 
@@ -325,7 +325,7 @@ export class ClusterServer {
       4096,
     );
     proc.lastApplied = lastIncludedIndex;
-    this.#checker?.restored(this.id, lastIncludedIndex, machine.stateHash());
+    this.#checker?.snapshotRestored(this.id, lastIncludedIndex, machine.stateHash());
   }
 
   /** The log may depend on a snapshot only once the whole file is durable. */

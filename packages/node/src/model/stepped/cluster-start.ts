@@ -24,7 +24,7 @@ export interface SteppedClusterSetup {
   readonly votedFor?: Readonly<Record<NodeId, NodeId | null>>;
   readonly config?: Partial<RaftConfig>;
   /** When disk writes complete. Default: `whenSettled`, which means during `Cluster.settle()`. */
-  readonly diskPace?: DiskWriteTiming;
+  readonly diskWriteTiming?: DiskWriteTiming;
   /**
    * The random source of every server: returns an integer below `exclusiveMax`. The default always
    * draws the longest election timeout. A follower that has lost its leader is then willing to
@@ -34,9 +34,9 @@ export interface SteppedClusterSetup {
   /** Lets tests of the invariant checker substitute a deliberately faulty Raft core. */
   readonly coreClass?: typeof RaftCore;
   /** The limits that the invariant checker enforces. */
-  readonly bounds?: Bounds;
+  readonly checkerBounds?: Bounds;
   /** False disables the checker. */
-  readonly isChecked?: boolean;
+  readonly checksInvariants?: boolean;
 }
 
 /** Small limits, which a test reaches quickly. */
@@ -94,8 +94,8 @@ export function initialServers(setup: SteppedClusterSetup): ServerSetup[] {
         commitIndex: 0,
       },
       entries: entryTerms.map((term, offset) => initialLogEntry(offset + 1, term)),
-      checksInvariants: setup.isChecked ?? true,
-      diskPace: setup.diskPace ?? "whenSettled",
+      checksInvariants: setup.checksInvariants ?? true,
+      diskPace: setup.diskWriteTiming ?? "whenSettled",
     };
   });
 }

@@ -48,7 +48,11 @@ export class Cluster implements ServerObserver {
 
   constructor(setup: SteppedClusterSetup) {
     this.ids = Object.keys(setup.logs);
-    this.checker = new ClusterChecker(this.coverage, initialConfiguration(setup), setup.bounds);
+    this.checker = new ClusterChecker(
+      this.coverage,
+      initialConfiguration(setup),
+      setup.checkerBounds,
+    );
     const servers = initialServers(setup).map((one) => new ClusterServer(one, this));
     this.#servers = new Map(servers.map((server) => [server.id, server]));
     for (const id of this.ids) this.step(id, () => undefined);
@@ -124,7 +128,7 @@ export class Cluster implements ServerObserver {
     target: Parameters<typeof createTarget>[0],
     options: Partial<ChangeOptions> = {},
   ): ChangeResult {
-    this.checker.changeRequested(id);
+    this.checker.memberChangeRequested(id);
     const changeOptions = { expectedIndex: null, force: false, ...options };
     return this.step(id, (core) => core.changeMembers(createTarget(target), changeOptions));
   }
@@ -158,7 +162,7 @@ export class Cluster implements ServerObserver {
   }
 
   /** Messages in this direction are dropped on delivery. */
-  block(from: NodeId, to: NodeId): void {
+  blockLink(from: NodeId, to: NodeId): void {
     this.#blockedLinks.add(`${from}>${to}`);
   }
 
@@ -166,8 +170,8 @@ export class Cluster implements ServerObserver {
   isolate(...ids: readonly NodeId[]): void {
     for (const id of ids) {
       for (const other of this.ids.filter((one) => !ids.includes(one))) {
-        this.block(this.server(id).id, other);
-        this.block(other, id);
+        this.blockLink(this.server(id).id, other);
+        this.blockLink(other, id);
       }
     }
   }

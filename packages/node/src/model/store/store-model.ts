@@ -142,7 +142,7 @@ export class StoreModel {
   }
 
   /** The reply to a range request at `revision`. */
-  select(selection: RangeSelection, revision: number): ModelSelection {
+  readRange(selection: RangeSelection, revision: number): ModelSelection {
     return applySelection(this.#store.findAll(selection, revision), selection);
   }
 

@@ -77,7 +77,7 @@ export class AccessControl {
     const node = identity?.kind === "node" ? identity.name : null;
     const { store, security } = this.#node;
     const baseCaller = { ...connection, node, via: null };
-    return identity?.kind === "user" && !security.isExternal
+    return identity?.kind === "user" && !security.usesExternalCa
       ? certificateCaller(baseCaller, identity, store)
       : { ...baseCaller, principal: principalOf(identity) };
   }
@@ -112,7 +112,7 @@ export class AccessControl {
   }
 
   /** Whether entries that this node has not applied yet could overturn `refusal`. */
-  mayBeOutdated({ code }: Refusal, { principal, node }: Caller): boolean {
+  mayRefusalBeOutdated({ code }: Refusal, { principal, node }: Caller): boolean {
     if (code === "invalid" || code === "tooLarge") return false;
     // An anonymous caller gains rights only if a log entry disables authentication. With the
     // setting `secure`, the node requires authentication regardless, so the refusal is final.
@@ -120,8 +120,9 @@ export class AccessControl {
   }
 
   /**
-   * Calls `done` once, asynchronously: with true once this node has applied all that was committed
-   * before the call, or with false if it cannot confirm that in time.
+   * Calls `done` once, asynchronously. Passes true when this node has applied everything that was
+   * committed before `catchUp` was called. Passes false if the node cannot confirm in time that it
+   * has caught up.
    */
   catchUp(done: (isCaughtUp: boolean) => void): void {
     const { progress, clock } = this.#node;
@@ -156,7 +157,7 @@ export class AccessControl {
   }
 
   /** Calls `listener` whenever rights may have been lost, before the next entry is applied. */
-  addListener(listener: () => void): void {
+  addRevocationListener(listener: () => void): void {
     this.#listeners.add(listener);
   }
 
@@ -168,8 +169,8 @@ export class AccessControl {
    * Opens an account that tracks the caller's use of the node's memory budget. That memory counts
    * against the caller's user.
    */
-  openAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
-    return this.#node.memoryBudget.open(budgetOwner(caller, this.policy), onEvicted);
+  openMemoryAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
+    return this.#node.memoryBudget.openAccount(budgetOwner(caller, this.policy), onEvicted);
   }
 
   /**

@@ -30,7 +30,7 @@ export class PermissionCheck {
   authorize(request: ClientRequest, caller: Caller): Refusal | "wait" | null {
     const refusal = this.#access.policy.authorize(request, caller);
     if (refusal === null || this.#didCatchUpSucceed !== null) return refusal;
-    if (!this.#access.mayBeOutdated(refusal, caller)) return refusal;
+    if (!this.#access.mayRefusalBeOutdated(refusal, caller)) return refusal;
     this.#catchUp();
     return "wait";
   }
@@ -48,7 +48,7 @@ export class PermissionCheck {
    * authorizing a request that may have arrived after the last catch-up began. Such a request may
    * rely on a newer permission, which that catch-up missed.
    */
-  reset(): void {
+  resetCatchUp(): void {
     this.#didCatchUpSucceed = null;
   }
 

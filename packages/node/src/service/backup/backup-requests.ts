@@ -111,7 +111,7 @@ export class BackupRequests {
    * taken, not when it was saved. Backups taken without a read barrier do not count, because they
    * may be stale.
    */
-  get lastSavedAtMs(): number | null {
+  get lastSavedBackupTakenAtMs(): number | null {
     return this.#lastSavedAtMs;
   }
 
@@ -132,7 +132,7 @@ export class BackupRequests {
     const { requestId, isStale } = request;
     const { store, clock, access } = this.#node;
     if (this.#disconnected.has(owner)) return NOT_OPEN;
-    const account: Account = access.openAccount(owner.caller, (reason) => {
+    const account: Account = access.openMemoryAccount(owner.caller, (reason) => {
       for (const backup of this.#activeBackups) {
         if (backup.streaming?.account !== account) continue;
         this.#drop(backup, "overloaded", `${reason}; ${SLOW_READER_ADVICE}`);
@@ -247,7 +247,7 @@ export class BackupRequests {
    * skipped if {@link hasBacklog} has just returned true, because the reply then does not claim to
    * reach the end of the log.
    */
-  entries(request: ReadEntriesRequest): ClientReply | Refusal {
+  readLogEntries(request: ReadEntriesRequest): ClientReply | Refusal {
     return readAppliedEntries(this.#node, request);
   }
 

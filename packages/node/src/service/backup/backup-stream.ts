@@ -21,8 +21,9 @@ const CHUNK_BYTES = 128 * 1024;
 export const VERSION_OVERHEAD_BYTES: number = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 
 /**
- * Memory for two buffers: one in which the snapshot is written, and one in which the verifier reads
- * it back (see {@link BackupStream}). Each may grow to hold the largest value.
+ * Memory for two buffers. The snapshot is written to the first buffer, and the verifier reads the
+ * snapshot back in the second (see {@link BackupStream}). Each buffer may grow to hold the largest
+ * value.
  */
 const BUFFERS_BYTES = 4 * 1024 * 1024;
 /**

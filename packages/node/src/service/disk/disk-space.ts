@@ -234,7 +234,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     const measuredBytes = this.#bytesSinceMeasurement;
     const finish = (space: VolumeSpace | null): void => {
       if (this.#timer === null) return;
-      if (this.#snapshotSize.advance()) return clock.soon(() => finish(space));
+      if (this.#snapshotSize.countNextBatch()) return clock.soon(() => finish(space));
       this.#isMeasuring = false;
       this.#space = space ?? UNLIMITED;
       this.#bytesSinceMeasurement -= measuredBytes;

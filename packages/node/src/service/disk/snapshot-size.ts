@@ -4,7 +4,7 @@ import { NO_SLOT } from "../../kv/mvcc/version-table.ts";
 import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 
 const ROW_OVERHEAD_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
-/** How many key changes one call of `advance` examines. That takes a few milliseconds. */
+/** How many key changes one call of `countNextBatch` examines. That takes a few milliseconds. */
 const CHANGES_PER_STEP = 32_768;
 
 /**
@@ -55,7 +55,7 @@ export class SnapshotSize {
    * Adds the next batch of the oldest revision's changes to the byte counts. Returns whether more
    * remain.
    */
-  advance(): boolean {
+  countNextBatch(): boolean {
     const { oldVersions: versions, compactRevision: revision } = this.#store;
     const { changes } = versions;
     if (!this.#areCountsCurrent) {

@@ -37,12 +37,12 @@ interface TrackedLink {
 }
 
 /**
- * Forwards requests to other members. Each caller gets its own connections (links) to those
- * members, so its requests keep their order and meet the same limits and backpressure as if it had
- * connected directly. The receiving member never forwards them again. With TLS, a link uses this
- * node's certificate, and names the caller in an `ActAs` message.
- * The links count against the memory budget of the caller's user. The requests are not counted
- * here: the API server that received a request counts it until its reply arrives.
+ * Forwards requests to other members, over connections called links. Each caller gets its own
+ * links. So the caller's requests keep their order, and meet the same limits and backpressure as on
+ * a direct connection. The receiving member never forwards a request again.
+ * With TLS, a link uses this node's certificate, and names the caller in an `ActAs` message.
+ * The links count against the memory budget of the caller's user. Requests are not counted here,
+ * because the API server that received a request counts it until the reply arrives.
  */
 export class Forwarder {
   readonly #node: Dependencies;
@@ -99,7 +99,7 @@ export class Forwarder {
     }
     const { identity, security, access } = this.#node;
     const { clusterId, bootId } = identity;
-    const memoryAccount = access.openAccount(context.caller, (reason) => link.close(reason));
+    const memoryAccount = access.openMemoryAccount(context.caller, (reason) => link.close(reason));
     const bytes = connectionBytes(security.hasCertificate);
     // Connection memory has a limit per user and an overall limit. The link may always exceed the
     // per-user limit, because otherwise the caller's requests could not be served. Exceeding the

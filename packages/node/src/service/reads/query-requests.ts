@@ -97,7 +97,7 @@ export class QueryRequests {
   #serve(query: PendingQuery): void {
     const { clock, telemetry } = this.#node;
     const { request, context, deadlineMs, done } = query;
-    this.#pacer.whenReadable(request, context, () => {
+    this.#pacer.scheduleRead(request, context, () => {
       const beganMs = clock.nowMs();
       const result = this.#evaluate(query);
       const nowMs = clock.nowMs();

@@ -25,7 +25,7 @@ export class ReadPacer {
    * Calls `read` once the connection can take a reply. If the request scans a range, it also waits
    * for an event loop iteration that has work budget left.
    */
-  whenReadable(request: ClientRequest, connection: Connection, read: () => void): void {
+  scheduleRead(request: ClientRequest, connection: Connection, read: () => void): void {
     if (isScan(request)) this.#tryScan(request, connection, read, false);
     else connection.whenWritable(request, read);
   }

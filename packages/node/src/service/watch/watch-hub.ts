@@ -65,7 +65,7 @@ export interface WatchSink {
    * Signals that the watcher may have a message. The sink fetches the message with `WatchHub.next`
    * when the connection has room.
    */
-  ready(watcher: Watcher): void;
+  onWatcherReady(watcher: Watcher): void;
   /**
    * Whether the sink's watchers may skip automatically compacted revisions in which their keys did
    * not change. This is for etcd's clients. A native client gets regular progress notifications, so
@@ -197,7 +197,7 @@ export class WatchHub {
     if (this.#watchers.size === 0) this.#skipToEnd();
     this.#watchers.add(watcher);
     if (start > revision) this.#markCaughtUp(watcher);
-    else sink.ready(watcher);
+    else sink.onWatcherReady(watcher);
     this.#retentionTimer ??= this.#clock.after(RETENTION_INTERVAL_MS, () => this.#retentionTick());
     this.#progressTimer ??= this.#clock.after(PROGRESS_INTERVAL_MIN_MS, () => this.#progressTick());
     return watcher;
@@ -238,7 +238,7 @@ export class WatchHub {
       }
       this.#markBehind(watcher);
       this.#idleRangeProofs.release(watcher);
-      watcher.sink.ready(watcher);
+      watcher.sink.onWatcherReady(watcher);
     }
     if (this.#watchers.size > 0) this.#skipToEnd();
   }
@@ -308,7 +308,7 @@ export class WatchHub {
   }
 
   #wake(watcher: Watcher): void {
-    if (this.#watchers.has(watcher)) watcher.sink.ready(watcher);
+    if (this.#watchers.has(watcher)) watcher.sink.onWatcherReady(watcher);
   }
 
   #isCompacted({ pendingPositions, revision }: Watcher): boolean {
@@ -334,7 +334,7 @@ export class WatchHub {
     const events = proof.isComplete ? proof.eventsAt(revision, request) : [];
     this.#turnQueue.charge(this.#store.work - work);
     if (events === null || proof.refutes(revision)) return "compacted";
-    sink.ready(watcher);
+    sink.onWatcherReady(watcher);
     if (!proof.isComplete) return null;
     this.#idleRangeProofs.release(watcher);
     watcher.revision = proof.nextRevision ?? this.#store.revision + 1;
@@ -350,7 +350,7 @@ export class WatchHub {
       const position = changes.placeOf(watcher.revision) + watcher.subRevision + batch.changeCount;
       this.#moveTo(watcher, position);
       if (position === changes.end) this.#markCaughtUp(watcher);
-      else watcher.sink.ready(watcher);
+      else watcher.sink.onWatcherReady(watcher);
     } else {
       pendingPositions.splice(0, batch.changeCount);
       const [nextPending] = pendingPositions;
@@ -359,7 +359,7 @@ export class WatchHub {
       const watcherPosition =
         this.#dispatchPosition < changes.end ? changes.placeOf(watcher.revision) : 0;
       this.#moveTo(watcher, nextPending ?? Math.max(this.#dispatchPosition, watcherPosition));
-      if (nextPending !== undefined) watcher.sink.ready(watcher);
+      if (nextPending !== undefined) watcher.sink.onWatcherReady(watcher);
     }
     const message = this.#buildMessage(watcher, batch);
     // The client has received part of a revision and is waiting for the rest. The dispatch has
@@ -514,7 +514,7 @@ export class WatchHub {
   #wakeWatchersDueProgress(): void {
     const nowMs = this.#clock.nowMs();
     for (const watcher of this.#watchers) {
-      if (this.#needsProgress(watcher, nowMs)) watcher.sink.ready(watcher);
+      if (this.#needsProgress(watcher, nowMs)) watcher.sink.onWatcherReady(watcher);
     }
   }
 

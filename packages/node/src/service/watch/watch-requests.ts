@@ -18,7 +18,7 @@ export interface OpenWatch {
   /** The watcher's own copy of the request, whose key range selects the events. */
   readonly request: WatchRequest;
   /** The first reply to send. */
-  readonly created: WatchCreated;
+  readonly createdReply: WatchCreated;
   /** Returns null if there is nothing to send. After a refusal the watch must be closed. */
   next(): WatchEvents | Refusal | null;
   /**
@@ -26,7 +26,7 @@ export interface OpenWatch {
    * `next`. If this watch would produce the same message, the method skips past it and returns
    * true. The caller must then deliver `message` for this watch too.
    */
-  advanceIfNext(message: WatchEvents): boolean;
+  tryShareMessage(message: WatchEvents): boolean;
   /**
    * Moves the watch back, so that `next` repeats the events starting at `revision`. The caller must
    * not have delivered any of them.
@@ -62,7 +62,7 @@ export class WatchRequests {
     const { revision } = store;
     return {
       request: watcher.request,
-      created: { type: "WatchCreated", requestId, revision, startRevision: watcher.revision },
+      createdReply: { type: "WatchCreated", requestId, revision, startRevision: watcher.revision },
       next: () => {
         const message = hub.next(watcher);
         if (message === "compacted") {
@@ -70,7 +70,7 @@ export class WatchRequests {
         }
         return message === null ? null : { type: "WatchEvents", requestId, ...message };
       },
-      advanceIfNext: ({ events }) => hub.tryShareEvents(watcher, events),
+      tryShareMessage: ({ events }) => hub.tryShareEvents(watcher, events),
       rewind: (to) => hub.rewind(watcher, to),
       syncState: () => hub.syncState(watcher),
       close: () => hub.close(watcher),

@@ -110,7 +110,7 @@ export class ClusterClock {
   }
 
   /** On a leader: the time that the store would have after a command that is proposed now. */
-  estimate(): number {
+  estimateTimeMs(): number {
     return Math.max(this.#store.clusterTimeMs, Math.floor(this.#timeAt(this.#nowMs())));
   }
 

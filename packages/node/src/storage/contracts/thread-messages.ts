@@ -109,12 +109,12 @@ export interface DirectoryContents {
 /** A file was deleted, replaced or overwritten while it was open. */
 export interface FileLoss {
   /** Describes what happened to the file. */
-  readonly what: string;
+  readonly description: string;
   /**
    * Whether it is safe to close the database. False if the file was overwritten in place: on close,
    * SQLite would write the old database's pages into the file, and corrupt its new contents.
    */
-  readonly mayClose: boolean;
+  readonly mayCloseDatabase: boolean;
 }
 
 /** A report from the storage thread. */

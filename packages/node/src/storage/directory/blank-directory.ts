@@ -107,7 +107,7 @@ export class BlankDirectory implements WaitingDirectory {
       // The previous holder of the lock may have become a member since the first check.
       requireEmpty(directory, toleratedFiles(options));
       const blank = new BlankDirectory(options, database, guard);
-      blank.#lock = await DirectoryLock.announce(directory, options);
+      blank.#lock = await DirectoryLock.listen(directory, options);
       return blank;
     } catch (error) {
       const cause = findSystemCause(directory, error);

@@ -56,7 +56,7 @@ export class DirectoryLock {
    *
    * @throws StorageError `io` if the socket cannot be created.
    */
-  static async announce(
+  static async listen(
     directory: string,
     identity: Omit<LockHolder, "pid">,
   ): Promise<DirectoryLock> {

@@ -64,7 +64,7 @@ export class Compaction {
   }
 
   /** Records that the log starts after `index`, so that the rows up to it can be deleted. */
-  logStartsAfter(index: LogIndex): void {
+  setCompactedIndex(index: LogIndex): void {
     if (index === this.#deleteThroughIndex) return;
     this.#deleteThroughIndex = index;
     this.#hasRowsToDelete = true;

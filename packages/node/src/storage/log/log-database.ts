@@ -128,7 +128,7 @@ export class LogDatabase {
     const hasFailedWrite = this.#database.inTransaction;
     const frames = hasFailedWrite || this.walBytes() === 0 ? 0 : countFrames(this.#walFramesQuery);
     const overwritten = files.describeOverwrittenFile(frames);
-    if (overwritten !== null) return { what: overwritten, mayClose: false };
+    if (overwritten !== null) return { description: overwritten, mayCloseDatabase: false };
     const missing = files.describeMissingFile();
     if (missing === null) return null;
     // If only the write-ahead log was deleted, SQLite still has it open, so copy it into the
@@ -136,7 +136,7 @@ export class LogDatabase {
     // the latest writes.
     const lacksWal = existsSync(this.#path) && !existsSync(`${this.#path}-wal`);
     if (lacksWal && !hasFailedWrite) this.checkpoint();
-    return { what: missing, mayClose: true };
+    return { description: missing, mayCloseDatabase: true };
   }
 
   /** Cause of the last out-of-space failure: disk or quota. */
@@ -165,7 +165,7 @@ export class LogDatabase {
       return false;
     }
     this.#sync("committing a write");
-    this.#compaction.logStartsAfter(this.#bounds.beforeFirst.index);
+    this.#compaction.setCompactedIndex(this.#bounds.beforeFirst.index);
     return true;
   }
 

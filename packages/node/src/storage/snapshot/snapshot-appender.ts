@@ -77,7 +77,7 @@ export class SnapshotAppender {
   async close(): Promise<void> {
     const direct = this.#directHandle;
     this.#directHandle = null;
-    if (direct !== null) await this.#disk.release(direct);
+    if (direct !== null) await this.#disk.closeFile(direct);
   }
 
   async #beginDirectWrites(): Promise<Uint8Array> {

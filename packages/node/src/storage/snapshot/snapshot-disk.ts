@@ -65,7 +65,7 @@ export class SnapshotDisk {
   async close(): Promise<void> {
     this.stop();
     await Promise.all(this.#inFlight);
-    await Promise.all([...this.#bytesByOpenFile.keys()].map((handle) => this.release(handle)));
+    await Promise.all([...this.#bytesByOpenFile.keys()].map((handle) => this.closeFile(handle)));
   }
 
   /** Takes ownership of `handle`, so that {@link close} closes it if it is still open. */
@@ -84,7 +84,7 @@ export class SnapshotDisk {
   }
 
   /** Closes a file from {@link create} or {@link adopt}, unless it is already closed. */
-  async release(handle: FileHandle): Promise<void> {
+  async closeFile(handle: FileHandle): Promise<void> {
     if (this.#bytesByOpenFile.has(handle)) {
       await handle.close().finally(() => this.#bytesByOpenFile.delete(handle));
     }
@@ -94,7 +94,7 @@ export class SnapshotDisk {
    * Closes a file that was already deleted. A large file is first truncated in steps, so that its
    * disk space is freed gradually.
    */
-  async releaseRemoved(handle: FileHandle): Promise<void> {
+  async closeRemovedFile(handle: FileHandle): Promise<void> {
     try {
       const sizes = shrinkDeletedFile(handle, this.folder, this.#shrinkController.signal);
       for await (const bytes of sizes) this.noteSize(handle, bytes);
@@ -102,11 +102,11 @@ export class SnapshotDisk {
       // The error is harmless: nothing needs the deleted file, and closing it frees its remaining
       // space.
     }
-    await this.release(handle);
+    await this.closeFile(handle);
   }
 
   /**
-   * Immediately frees the files that {@link releaseRemoved} is shrinking gradually, because their
+   * Immediately frees the files that {@link closeRemovedFile} is shrinking gradually, because their
    * space is needed.
    */
   freeRemovedNow(): void {

@@ -17,7 +17,7 @@ interface MonitorCallbacks {
    * Called when the snapshot file is lost, provided that a new snapshot can replace it. `loss`
    * describes what happened. Called again with null after the repair.
    */
-  readonly onChange: (loss: string | null) => void;
+  readonly onLossChange: (loss: string | null) => void;
   readonly onUnrepairable: (loss: string) => void;
 }
 
@@ -67,7 +67,7 @@ export class SnapshotMonitor {
     const wasLost = this.#isLost;
     this.#isLost = loss !== null;
     this.#checkLater();
-    if (this.#isLost !== wasLost) this.#callbacks.onChange(loss);
+    if (this.#isLost !== wasLost) this.#callbacks.onLossChange(loss);
   }
 
   async #isRepairable(deviceBefore: number | null): Promise<boolean> {

@@ -109,7 +109,7 @@ export class FileSnapshotStore implements SnapshotStore {
         await this.#publish(received, handle, path);
         return;
       }
-      if (handle !== null) await this.#disk.release(handle);
+      if (handle !== null) await this.#disk.closeFile(handle);
       await this.#disk.remove(path);
     };
     this.#receiver = new FileSnapshotReceiver(this.#disk, partialFile, onEnd, (isOutOfSpace) => {
@@ -246,7 +246,7 @@ export class FileSnapshotStore implements SnapshotStore {
       current !== null && current.lossReason !== null && name.lastIncludedIndex === currentIndex;
     if (name.lastIncludedIndex <= currentIndex && !isRepair) {
       // The current snapshot is at least as new, so nothing will switch to this one.
-      await this.#disk.release(handle);
+      await this.#disk.closeFile(handle);
       await this.#disk.remove(path);
       return;
     }
@@ -270,7 +270,7 @@ export class FileSnapshotStore implements SnapshotStore {
     }
     const previousFile = this.#finishedFiles.get(fileName);
     this.#finishedFiles.set(fileName, stored);
-    if (previousFile !== undefined) await this.#disk.release(previousFile.handle);
+    if (previousFile !== undefined) await this.#disk.closeFile(previousFile.handle);
   }
 
   /** Unlinks a file immediately, and closes it once it has no readers. */
@@ -288,14 +288,14 @@ export class FileSnapshotStore implements SnapshotStore {
 
   #closeIfUnused(stored: StoredSnapshot): void {
     if (!stored.isReplaced || stored.readerCount > 0) return;
-    this.#disk.run("closing a snapshot", () => this.#disk.releaseRemoved(stored.handle), noop);
+    this.#disk.run("closing a snapshot", () => this.#disk.closeRemovedFile(stored.handle), noop);
   }
 
   #deletePartialFile(partialFile: PartialFile): void {
     partialFile.isDropped = true;
     const remove = async (): Promise<void> => {
       await partialFile.lastOperation;
-      if (partialFile.handle !== null) await this.#disk.release(partialFile.handle);
+      if (partialFile.handle !== null) await this.#disk.closeFile(partialFile.handle);
       await this.#disk.remove(partialFile.path);
     };
     this.#disk.run("removing a partly received snapshot", remove, noop);

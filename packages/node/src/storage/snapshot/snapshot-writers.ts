@@ -121,7 +121,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
       await this.#lastOperation;
       if (this.#isFinished) return;
       await this.#appender?.close();
-      await this.#disk.release(await this.#handle);
+      await this.#disk.closeFile(await this.#handle);
       await this.#disk.remove(this.#path);
     };
     this.#disk.run("aborting a snapshot", remove, noop);

@@ -275,7 +275,9 @@ export class StorageLoop {
   #hasLostFiles(database: LogDatabase): boolean {
     if (this.#fileLoss !== null) return true;
     this.#fileLoss = database.detectFileLoss();
-    if (this.#fileLoss !== null) this.#host.report({ kind: "lost", what: this.#fileLoss.what });
+    if (this.#fileLoss !== null) {
+      this.#host.report({ kind: "lost", what: this.#fileLoss.description });
+    }
     return this.#fileLoss !== null;
   }
 
@@ -301,7 +303,7 @@ export class StorageLoop {
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
     this.#fileCheckTimer?.cancel();
-    if (this.#fileLoss?.mayClose === false) throw new Error(this.#fileLoss.what);
+    if (this.#fileLoss?.mayCloseDatabase === false) throw new Error(this.#fileLoss.description);
     database.close();
     this.#host.report({ kind: "closed" });
   }

@@ -109,7 +109,7 @@ export class StoreNode {
     this.parts.proposer.beforeCommand = () => undefined;
     access.passwords.hashAll = withoutHashing;
     roster.membersWithoutTls = () => [];
-    roster.supportedLevel = () => this.supportedLevel;
+    roster.commonSupportedLevel = () => this.supportedLevel;
     readFreshness.ageMs = () => 1;
   }
 
@@ -139,13 +139,13 @@ export class StoreNode {
 
   #replay(request: WatchRequest, reply: (to: ClientReply) => void): void {
     const watch = new WatchRequests(this.parts.watches, this.store).open(request, {
-      ready: () => {},
+      onWatcherReady: () => {},
     });
     if ("code" in watch) {
       reply(this.parts.service.refuse(request.requestId, watch));
       return;
     }
-    reply(watch.created);
+    reply(watch.createdReply);
     while (watch.syncState() === "behind") {
       const message = watch.next();
       if (message === null) {

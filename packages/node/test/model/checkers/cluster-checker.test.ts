@@ -59,7 +59,7 @@ class BrokenCore extends RaftCore {
 class BrokenCluster extends Cluster {
   constructor() {
     const logs = { n1: [], n2: [], n3: [], n4: [] };
-    super({ logs, voters: MEMBERS.voters, coreClass: BrokenCore, bounds: BOUNDS });
+    super({ logs, voters: MEMBERS.voters, coreClass: BrokenCore, checkerBounds: BOUNDS });
   }
 
   /** Makes `id` report this state, and runs the checker on it. */
@@ -67,7 +67,7 @@ class BrokenCluster extends Cluster {
     const core = this.core(id);
     assert.ok(core instanceof BrokenCore);
     core.shown = shown;
-    this.checker.turnEnded(id);
+    this.checker.eventLoopTurnEnded(id);
   }
 
   /** Makes `id` the leader of `term`, with that term on its disk. */
@@ -334,7 +334,7 @@ const BREACHES: readonly Breach[] = [
     given: (cluster) => {
       const log = [FIRST, JOINED_AT_2];
       cluster.leads("n1", 1, { log, configuration: JOINED, configurationIndex: 2 });
-      cluster.checker.changeRequested("n1");
+      cluster.checker.memberChangeRequested("n1");
     },
     breach: (cluster) => {
       const log = [FIRST, JOINED_AT_2, PROMOTED_AT_3];
@@ -412,7 +412,7 @@ const BREACHES: readonly Breach[] = [
       cluster.stored(log);
       cluster.leads("n1", 1, { log, commitIndex: 2 });
     },
-    breach: (cluster) => cluster.checker.applied("n1", entryOf(2, 1), null, "state"),
+    breach: (cluster) => cluster.checker.entryApplied("n1", entryOf(2, 1), null, "state"),
   },
   {
     claim: "an applied entry that differs from the committed entry (§5.4.3)",
@@ -422,7 +422,7 @@ const BREACHES: readonly Breach[] = [
       cluster.stored([FIRST]);
       cluster.leads("n1", 1, { log: [FIRST], commitIndex: 1 });
     },
-    breach: (cluster) => cluster.checker.applied("n1", entryOf(1, 1, "b"), null, "state"),
+    breach: (cluster) => cluster.checker.entryApplied("n1", entryOf(1, 1, "b"), null, "state"),
   },
   {
     claim: "a snapshot whose state differs from a replay up to its index (§7)",
@@ -431,10 +431,10 @@ const BREACHES: readonly Breach[] = [
     given: (cluster) => {
       cluster.stored([FIRST]);
       cluster.leads("n1", 1, { log: [FIRST], commitIndex: 1 });
-      cluster.checker.applied("n1", FIRST, null, "state");
-      cluster.checker.restored("n3", 1, "state");
+      cluster.checker.entryApplied("n1", FIRST, null, "state");
+      cluster.checker.snapshotRestored("n3", 1, "state");
     },
-    breach: (cluster) => cluster.checker.restored("n2", 1, "other state"),
+    breach: (cluster) => cluster.checker.snapshotRestored("n2", 1, "other state"),
   },
 ];
 
@@ -474,16 +474,16 @@ test("cluster checker: detects a leader that still holds a read lease when a quo
   const third = start("n3");
   wait(start("n2"), electionTicks);
   wait(third, electionTicks - 1);
-  checker.leaseHeld("n1", viewOf({ configuration: MEMBERS }), read);
+  checker.checkLeaseRead("n1", viewOf({ configuration: MEMBERS }), read);
   // A server that is down votes for nobody, and withholds its vote for a while after a restart.
   checker.nodeCrashed("n2");
   wait(third, 1);
-  checker.leaseHeld("n1", viewOf({ configuration: MEMBERS }), read);
+  checker.checkLeaseRead("n1", viewOf({ configuration: MEMBERS }), read);
   const second = start("n2");
-  checker.leaseHeld("n1", viewOf({ configuration: MEMBERS }), read);
+  checker.checkLeaseRead("n1", viewOf({ configuration: MEMBERS }), read);
   wait(second, electionTicks);
   assert.throws(() => {
-    checker.leaseHeld("n1", viewOf({ configuration: MEMBERS }), read);
+    checker.checkLeaseRead("n1", viewOf({ configuration: MEMBERS }), read);
   }, /^InvariantViolation: n1 would serve a lease read, but no quorum withholds its votes any more$/u);
 });
 
@@ -499,6 +499,6 @@ test("cluster checker: catches a node that ignores its expired election timer (�
   checker.startCheckingSteps(core, config);
   core.tick();
   assert.throws(() => {
-    checker.turnEnded("n1");
+    checker.eventLoopTurnEnded("n1");
   }, /^InvariantViolation: the election timer of n1 expired/u);
 });

@@ -28,7 +28,7 @@ function change(
   return {
     leader: "n1",
     leaderTerm: 3,
-    before: { index: 5, configuration: before },
+    previous: { index: 5, configuration: before },
     appended: { index: 9, configuration: after },
     commitIndex: 8,
     commitTerm: 3,
@@ -113,7 +113,7 @@ test("membership checker: finds the configuration entry that first marked a lear
     kind: "configuration",
     data: log[index - 1] ?? new Uint8Array(0),
   }));
-  assert.equal(mirror.stagedAt("n2", 4, { index: 0, configuration: alone }), 2);
-  assert.equal(mirror.stagedAt("n2", 3, { index: 1, configuration: alone }), 2);
-  assert.equal(mirror.stagedAt("n2", 4, { index: 2, configuration: staged }), null);
+  assert.equal(mirror.stagedAtIndex("n2", 4, { index: 0, configuration: alone }), 2);
+  assert.equal(mirror.stagedAtIndex("n2", 3, { index: 1, configuration: alone }), 2);
+  assert.equal(mirror.stagedAtIndex("n2", 4, { index: 2, configuration: staged }), null);
 });

@@ -138,14 +138,14 @@ test("history checker: catches a client that writes in a session that it knows h
     { clusterTimeMs: 1, session: null },
   );
   history.entryCommitted({ index: 1, term: 1, kind: "command", data: open });
-  for (const value of ["a", "b"]) history.registerUnique(operation(put(value)));
+  for (const value of ["a", "b"]) history.registerUniqueChange(operation(put(value)));
   commit(2, "a", 1);
   assertViolates("Honest Outcomes", () => history.sessionExpired(operation(put("a"))));
   commit(3, "b", 2000);
   assert.equal(history.expiredSessionFor(operation(put("a"))), 0);
   assert.equal(history.sessionExpired(operation(put("b"))), 1);
   history.writeRefused(operation(put("b")));
-  history.registerUnique(operation(put("c")), 1);
+  history.registerUniqueChange(operation(put("c")), 1);
   assertViolates("Exactly Once", () => commit(4, "c", 2000));
 });
 

@@ -84,13 +84,19 @@ test("CommittedLedger: a leader must hold all entries committed in earlier terms
 // Rules: S13
 test("CommittedLedger: a node may apply only the entry that was committed at that index (§5.4.3)", () => {
   const ledger = ledgerOf([entryOf(1, 1, "a")], 1);
-  ledger.applied("n1", entryOf(1, 1, "a"), "state");
-  assertViolates("State Machine Safety", () => ledger.applied("n2", entryOf(1, 1, "b"), "state"));
-  assertViolates("State Machine Safety", () => ledger.applied("n2", entryOf(2, 1, "b"), "state"));
+  ledger.entryApplied("n1", entryOf(1, 1, "a"), "state");
+  assertViolates("State Machine Safety", () =>
+    ledger.entryApplied("n2", entryOf(1, 1, "b"), "state"),
+  );
+  assertViolates("State Machine Safety", () =>
+    ledger.entryApplied("n2", entryOf(2, 1, "b"), "state"),
+  );
 });
 
 test("CommittedLedger: catches nodes that reach different states from the same entries", () => {
   const ledger = ledgerOf([entryOf(1, 1, "a")], 1);
-  ledger.applied("n1", entryOf(1, 1, "a"), "one state");
-  assertViolates("Determinism", () => ledger.applied("n2", entryOf(1, 1, "a"), "another state"));
+  ledger.entryApplied("n1", entryOf(1, 1, "a"), "one state");
+  assertViolates("Determinism", () =>
+    ledger.entryApplied("n2", entryOf(1, 1, "a"), "another state"),
+  );
 });

@@ -19,12 +19,12 @@ export interface KeepAliveConnection {
   /** Sends a Ping, and returns its nonce. Nonces increase. */
   ping(): number;
   /** Whether data is queued that the other side is not reading. */
-  isBlocked(): boolean;
+  isWriteBlocked(): boolean;
   /**
    * Called when the other side has sent nothing, or has read none of the queued data, for
    * `silenceMs`.
    */
-  onOverdue(): void;
+  onUnresponsive(): void;
 }
 
 /**
@@ -125,7 +125,7 @@ export class KeepAlive {
       }
     }
     this.#lastTickAt = now;
-    this.#blockedSince = this.#connection.isBlocked() ? (this.#blockedSince ?? now) : null;
+    this.#blockedSince = this.#connection.isWriteBlocked() ? (this.#blockedSince ?? now) : null;
     if (this.#isOverdue()) {
       // Data may be waiting unread, so check again after two event loop turns. The first finishes
       // the current poll phase, and the second polls every socket again.
@@ -136,7 +136,7 @@ export class KeepAlive {
   }
 
   #notifyIfOverdue(): void {
-    if (!this.#stopped && this.#isOverdue()) this.#connection.onOverdue();
+    if (!this.#stopped && this.#isOverdue()) this.#connection.onUnresponsive();
   }
 
   #isOverdue(): boolean {

@@ -64,7 +64,7 @@ export class Pacer {
   }
 
   /** Whether a significant amount of data is queued or in flight. */
-  get isDelivering(): boolean {
+  get hasPendingBulkData(): boolean {
     return this.backlogBytes > 0 || this.#window.inFlightBytes >= this.#window.bytesPerPing;
   }
 
@@ -105,13 +105,13 @@ export class Pacer {
   }
 
   /** While suspended, everything is written at once and only the socket applies backpressure. */
-  setSuspended(isSuspended: boolean): void {
+  setBypassed(isSuspended: boolean): void {
     this.#isPacingSuspended = isSuspended;
     this.#sendBacklogAndPings();
   }
 
   /** Drops the backlog, including the rest of a partly sent frame. */
-  discard(): void {
+  discardBacklog(): void {
     this.#backlog.clear();
     this.#frameSizes = [];
     this.#firstFrameSentBytes = 0;

@@ -57,10 +57,10 @@ interface PendingPing {
 const lastQueueingAtMs = new WeakMap<NetworkStack, number>();
 
 /**
- * How many bytes a connection may have in flight. TCP alone fills the socket buffer and the queue
- * of the slowest router, and heartbeats then wait there for seconds or are dropped. This window
- * grows while round trips stay near their minimum and shrinks when they do not, which keeps the
- * link busy and its queue short (docs/internals/decisions/0018-bulk-data-is-paced.md).
+ * How many bytes a connection may have in flight. Without this window, TCP fills the socket buffer
+ * and the queue of the slowest router. Heartbeats then wait there for seconds or are dropped. The
+ * window grows while round-trip times stay near their minimum, and shrinks otherwise. This keeps
+ * the link busy and its queue short (docs/internals/decisions/0018-bulk-data-is-paced.md).
  */
 export class SendWindow {
   readonly #stack: NetworkStack;

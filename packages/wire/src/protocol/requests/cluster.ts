@@ -154,9 +154,9 @@ export const Subscribe = define(
       /** Maximum state updates per second, an integer from 1 to 50. Events are not rate-limited. */
       stateRateMaxHz: t.where(t.integer, "an integer from 1 to 50", (hz) => hz >= 1 && hz <= 50),
       /**
-       * To resume a stream, identify the last event received: `resumeBootId` is the boot id of the
-       * node process that sent it, and `resumeSequence` is its number. A null boot id starts from
-       * now.
+       * To resume a stream, identify the last event received. `resumeBootId` is the boot id of the
+       * node process that sent the event, and `resumeSequence` is the event's number. If the boot
+       * id is null, the stream starts from now.
        */
       resumeBootId: t.nullable(t.identifier),
       resumeSequence: t.integer,

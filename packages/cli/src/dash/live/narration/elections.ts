@@ -19,8 +19,9 @@ type VoteReply = TraceEvent<MessageFact>;
 
 /**
  * Describes recent elections in sentences for the dashboard. The dashboard prefers the newest
- * sentence, and `recencyBonus` adjusts that ranking. Its unit is the time that one message takes to
- * arrive: a sentence with a bonus of -12 counts as 12 message delays older than it is.
+ * sentence, and `recencyBonus` adjusts that ranking. The bonus is measured in message delays (the
+ * time that one message takes to arrive). A sentence with a bonus of -12 counts as 12 message
+ * delays older than it is.
  */
 export function narrateElections(context: LiveContext): Narration[] {
   const { recentEvents, runningNodes } = context;

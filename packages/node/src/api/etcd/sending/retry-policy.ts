@@ -49,7 +49,8 @@ export class RetryPolicy {
     this.#request = request;
     this.#caller = caller;
     this.#call = call;
-    this.#deadlineMs = call.deadlineMs ?? node.clock.nowMs() + pacedMs(RETRY_MAX_MS, node.slow);
+    this.#deadlineMs =
+      call.deadlineMs ?? node.clock.nowMs() + pacedMs(RETRY_MAX_MS, node.isSlowMode);
   }
 
   /**

@@ -25,13 +25,13 @@ interface PendingRequest {
   readonly request: UnaryRequest;
   readonly call: CallDeadline;
   /** The session and serial number of a write, reused by all of its attempts. */
-  slot: Slot | null;
+  sessionSlot: Slot | null;
 }
 
 export interface SenderOptions {
   readonly parts: NodeParts;
   readonly caller: Caller;
-  readonly connection: Pick<ClientConnection, "whenWritable" | "noteRead">;
+  readonly connection: Pick<ClientConnection, "whenWritable" | "noteStoreBytesRead">;
   readonly channel: PrincipalChannel;
   /**
    * Called with the revision of a reply from the leader. This node may not have applied that
@@ -71,7 +71,7 @@ export class Sender {
     call: CallDeadline,
   ): Promise<ReplyTo<Request["type"]>> {
     const { parts, caller, channel, onRevision } = this.#options;
-    const pending: PendingRequest = { request, call, slot: null };
+    const pending: PendingRequest = { request, call, sessionSlot: null };
     let retries: RetryPolicy | null = null;
     channel.retain();
     try {
@@ -85,8 +85,8 @@ export class Sender {
           if (usesLeadersStore && "revision" in reply) onRevision(reply.revision);
           return reply as never;
         }
-        if (reply.code === "sessionExpired" && pending.slot !== null) {
-          channel.sessions.forget(pending.slot.session);
+        if (reply.code === "sessionExpired" && pending.sessionSlot !== null) {
+          channel.sessions.forget(pending.sessionSlot.session);
           this.#releaseSlot(pending, false);
         }
         retries ??= new RetryPolicy(parts, request, caller, call);
@@ -128,14 +128,14 @@ export class Sender {
     let { request } = pending;
     if (this.#isAbandonedWrite(pending)) throw timedOutError();
     if ("session" in request) {
-      const slot = (pending.slot ??= channel.sessions.take());
+      const slot = (pending.sessionSlot ??= channel.sessions.tryTakeSlot());
       if (slot === null) return this.#waitForSlotAndSubmit(pending);
       request = { ...request, session: slot.session.operation(slot.serial) };
     }
     return new Promise((resolve) => {
       if (traitsOf(request.type).usesLeadersStore) return channel.handle(request, caller, resolve);
       parts.service.handle(request, this.context, (reply) => {
-        if (reply.type === "RangeReply") connection.noteRead(replySizeBytes(reply));
+        if (reply.type === "RangeReply") connection.noteStoreBytesRead(replySizeBytes(reply));
         resolve(reply);
       });
     });
@@ -150,16 +150,18 @@ export class Sender {
   }
 
   async #waitForSlotAndSubmit(pending: PendingRequest): Promise<ClientReply> {
-    const slotOrError = await this.#options.channel.sessions.wait(pending.call);
+    const slotOrError = await this.#options.channel.sessions.waitForSlot(pending.call);
     if (slotOrError === null) throw timedOutError();
     if ("type" in slotOrError) return slotOrError;
-    pending.slot = slotOrError;
+    pending.sessionSlot = slotOrError;
     return await this.#submit(pending);
   }
 
   #releaseSlot(pending: PendingRequest, isAnswered: boolean): void {
-    if (pending.slot !== null) this.#options.channel.sessions.release(pending.slot, isAnswered);
-    pending.slot = null;
+    if (pending.sessionSlot !== null) {
+      this.#options.channel.sessions.releaseSlot(pending.sessionSlot, isAnswered);
+    }
+    pending.sessionSlot = null;
   }
 }
 

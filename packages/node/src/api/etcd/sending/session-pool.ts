@@ -47,7 +47,7 @@ export class SessionPool {
   }
 
   /** Null if no session has a free slot. */
-  take(): Slot | null {
+  tryTakeSlot(): Slot | null {
     const nowMs = this.#clock.nowMs();
     for (const session of this.#sessions) {
       if (session.isNearExpiry(nowMs)) this.forget(session);
@@ -57,11 +57,11 @@ export class SessionPool {
   }
 
   /**
-   * Waits for a free slot, after {@link take} has returned null. `call` is the etcd request that
-   * needs the slot. Resolves to null if that request ends first, and to an error if no session can
-   * be opened.
+   * Waits for a free slot, after {@link tryTakeSlot} has returned null. `call` is the etcd request
+   * that needs the slot. Resolves to null if that request ends first, and to an error if no session
+   * can be opened.
    */
-  wait(call: Pick<Call, "onEnd">): Promise<Slot | ErrorReply | null> {
+  waitForSlot(call: Pick<Call, "onEnd">): Promise<Slot | ErrorReply | null> {
     const { promise, resolve } = Promise.withResolvers<Slot | ErrorReply | null>();
     this.#waiters.add(resolve);
     const stopListening = call.onEnd(() => {
@@ -75,7 +75,7 @@ export class SessionPool {
    * Frees the slot of a write that will not be sent again. `wasProcessed` means that the store
    * processed the write in this session, which also renewed the session.
    */
-  release({ session, serial }: Slot, wasProcessed: boolean): void {
+  releaseSlot({ session, serial }: Slot, wasProcessed: boolean): void {
     session.releaseSerial(serial);
     if (wasProcessed) session.renewedAtMs = this.#clock.nowMs();
     if (this.#waiters.size > 0) this.#serveWaiters();
@@ -88,7 +88,7 @@ export class SessionPool {
 
   #serveWaiters(): void {
     for (const waiter of this.#waiters) {
-      const slot = this.take();
+      const slot = this.tryTakeSlot();
       if (slot === null) break;
       this.#waiters.delete(waiter);
       waiter(slot);

@@ -63,7 +63,7 @@ class RemovalCheck {
    * @throws EtcdError if the node has already been removed.
    */
   add(call: Call, responses: ResponseStream<WatchResponse>): void {
-    if (this.#parts.handshakes.isRetired) throw NODE_REMOVED_ERROR;
+    if (this.#parts.handshakes.isRemoved) throw NODE_REMOVED_ERROR;
     this.#streams.add(responses);
     this.#timer ??= this.#parts.clock.after(REMOVAL_CHECK_INTERVAL_MS, () => this.#check());
     call.onEnd(() => {
@@ -76,7 +76,7 @@ class RemovalCheck {
 
   #check(): void {
     this.#timer = this.#parts.clock.after(REMOVAL_CHECK_INTERVAL_MS, () => this.#check());
-    if (!this.#parts.handshakes.isRetired) return;
+    if (!this.#parts.handshakes.isRemoved) return;
     for (const responses of this.#streams) responses.end(NODE_REMOVED_ERROR);
   }
 }

@@ -25,10 +25,10 @@ const CHAIN_CERTIFICATES_MAX = 5;
 export interface Claims {
   readonly user: string;
   /** The password's version: the auth revision at which it was set. */
-  readonly version: number;
+  readonly passwordVersion: number;
   /**
    * The id of the cluster's latest restore or recovery. Either operation can roll back the auth
-   * revision, so `version` alone might later match a different password.
+   * revision, so `passwordVersion` alone might later match a different password.
    */
   readonly origin: OriginId | null;
   /** In ms since 1970. */
@@ -38,14 +38,14 @@ export interface Claims {
 /** A well-formed token. Nothing in it is verified. */
 export interface ParsedToken {
   /** The issuing node's certificate, followed by any intermediate CAs. All are in DER. */
-  readonly chain: readonly Buffer[];
+  readonly certificateChain: readonly Buffer[];
   /** The claims, if the holder of `publicKey` has signed them. */
   verifyClaims(publicKey: KeyObject): Claims | null;
 }
 
 export function signToken(claims: Claims, { cert, key }: TlsCredentials): string {
-  const { user, version, origin, expiresAtMs } = claims;
-  const claimsJson = Buffer.from(JSON.stringify([user, version, origin, expiresAtMs]));
+  const { user, passwordVersion, origin, expiresAtMs } = claims;
+  const claimsJson = Buffer.from(JSON.stringify([user, passwordVersion, origin, expiresAtMs]));
   const privateKey = createPrivateKey(key);
   const signature = sign(digestAlgorithmFor(privateKey), signedPayload(claimsJson), privateKey);
   const chain = (pemBlocks(cert, "CERTIFICATE") ?? []).map((pem) =>
@@ -70,9 +70,9 @@ export function parseToken(token: string): ParsedToken | null {
       OriginId | null,
       number,
     ];
-    return { user, version, origin, expiresAtMs };
+    return { user, passwordVersion: version, origin, expiresAtMs };
   };
-  return { chain, verifyClaims };
+  return { certificateChain: chain, verifyClaims };
 }
 
 function signedPayload(claims: Buffer): Buffer {

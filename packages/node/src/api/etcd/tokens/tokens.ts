@@ -43,7 +43,7 @@ interface VerifiedToken extends Claims {
    * The TLS credentials that the token was verified against. When the node loads new credentials,
    * the token is verified again, since the CAs or revocation lists may have changed.
    */
-  readonly verifiedWith: TlsCredentials;
+  readonly verifiedWithCredentials: TlsCredentials;
   /** When a trusted CA next becomes valid or expires. The token is then verified again. */
   readonly recheckAtMs: number;
   lastUsedAtMs: number;
@@ -70,7 +70,7 @@ export class Tokens {
     const { tls, origin, wallMs } = this.#options;
     const expiresAtMs = Math.round(wallMs() + TOKEN_LIFETIME_MS);
     return signToken(
-      { user, version: passwordVersion, origin: origin(), expiresAtMs },
+      { user, passwordVersion: passwordVersion, origin: origin(), expiresAtMs },
       tls.current,
     );
   }
@@ -114,7 +114,9 @@ export class Tokens {
   }
 
   #isVerificationCurrent(cached: VerifiedToken | undefined, nowMs: number): boolean {
-    return cached?.verifiedWith === this.#options.tls.current && nowMs < cached.recheckAtMs;
+    return (
+      cached?.verifiedWithCredentials === this.#options.tls.current && nowMs < cached.recheckAtMs
+    );
   }
 
   #digestOf(token: string): string {
@@ -137,26 +139,26 @@ export class Tokens {
     const { tls, clusterId } = this.#options;
     const parsed = parseToken(token);
     if (parsed === null) return null;
-    const verifiedWith = tls.current;
+    const verifiedWithCredentials = tls.current;
     try {
-      const certificates = parsed.chain.map((der) => new X509Certificate(der));
+      const certificates = parsed.certificateChain.map((der) => new X509Certificate(der));
       const [leaf] = certificates;
       const issuer = leaf === undefined ? null : nodeNameInCertificate(leaf, clusterId);
       if (leaf === undefined || issuer === null) return null;
       if (certificates.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
-      const check = this.#trustCheckFor(verifiedWith);
-      if (!check.accepts(parsed.chain, nowMs)) return null;
+      const check = this.#trustCheckFor(verifiedWithCredentials);
+      if (!check.accepts(parsed.certificateChain, nowMs)) return null;
       const claims = parsed.verifyClaims(leaf.publicKey);
       if (claims === null) return null;
-      const credential = { kind: "password", version: claims.version } as const;
+      const credential = { kind: "password", version: claims.passwordVersion } as const;
       const principal = { kind: "user", name: claims.user, credential } as const;
       const chainExpiresAtMs = Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)));
       const times = {
         chainExpiresAtMs,
-        recheckAtMs: check.nextChangeMs(nowMs),
+        recheckAtMs: check.nextValidityChangeMs(nowMs),
         lastUsedAtMs: nowMs,
       };
-      return { ...claims, principal, issuer, verifiedWith, ...times };
+      return { ...claims, principal, issuer, verifiedWithCredentials, ...times };
     } catch {
       // OpenSSL throws on a malformed certificate or signature. Any client can send one, so treat
       // it as an invalid token.

@@ -67,7 +67,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    * Counts the bytes that the client sends beyond what its calls need. `overheadPolls` checks this
    * count periodically.
    */
-  readonly overhead: OverheadMeter;
+  readonly overheadMeter: OverheadMeter;
   /** If the connection was refused, the error with which all of its calls fail. */
   refusal: EtcdError | null;
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
@@ -117,7 +117,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.socket = socket;
     this.refusal = refusal;
     this.#shared = shared;
-    this.overhead = new OverheadMeter(socket.stream, shared.clock.nowMs());
+    this.overheadMeter = new OverheadMeter(socket.stream, shared.clock.nowMs());
     this.#accounts = new ConnectionAccounts({
       budget: shared.budget,
       host: { kind: "stranger", name: this.hostName },
@@ -224,13 +224,13 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
       this.#shared.loginDeadlines.admitOrEvictOthers(this);
     }
     this.#hasReceivedCall = true;
-    this.overhead.addCredit(OVERHEAD_LIMITS.creditBytesPerCall);
+    this.overheadMeter.addCredit(OVERHEAD_LIMITS.creditBytesPerCall);
     this.#enforceFrameLimit(FRAME_LIMITS.framesPerOpenedCall);
   }
 
   /** A part of a request's body has arrived. */
   noteBodyChunk(bytes: number): void {
-    this.overhead.recordBodyBytes(OVERHEAD_LIMITS.creditBytesPerBodyChunk + bytes);
+    this.overheadMeter.recordBodyBytes(OVERHEAD_LIMITS.creditBytesPerBodyChunk + bytes);
     this.#enforceFrameLimit(1);
   }
 
@@ -247,7 +247,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   }
 
   /** Returns false if `call` was removed before. */
-  remove(call: ConnectionCall): boolean {
+  removeCall(call: ConnectionCall): boolean {
     this.#blockedStreams.delete(call);
     if (!this.calls.delete(call)) return false;
     if (call.mayRunIndefinitely) this.#adjustOpenEndedCallCount(-1);
@@ -271,7 +271,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     }
   }
 
-  noteRead(bytes: number): void {
+  noteStoreBytesRead(bytes: number): void {
     this.#storeBytesRead += bytes;
     this.#shared.scheduler.charge(bytes);
   }
@@ -287,7 +287,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   }
 
   /** Adjusts the count of bytes buffered for the client. `bytes` is negative once they are sent. */
-  noteUnsent(bytes: number, kind: UnsentKind): void {
+  adjustUnsentBytes(bytes: number, kind: UnsentKind): void {
     this.#unsentBytes[kind] += bytes;
     if (this.isClosed || bytes > 0) return;
     if (kind === "stream") this.#resumeBlockedStreams();

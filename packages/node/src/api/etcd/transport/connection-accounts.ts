@@ -28,7 +28,7 @@ export class ConnectionAccounts {
 
   constructor(options: ConnectionAccountsOptions) {
     this.#options = options;
-    this.connectionAccount = options.budget.open(options.host, options.onEvicted);
+    this.connectionAccount = options.budget.openAccount(options.host, options.onEvicted);
   }
 
   get(caller: Caller): Account | undefined {
@@ -38,7 +38,7 @@ export class ConnectionAccounts {
   add(caller: Caller): Account {
     if (this.connectionAccount.isClosed) return this.connectionAccount;
     const { budget, ownerOf, onEvicted } = this.#options;
-    const account = budget.open(ownerOf(caller), onEvicted);
+    const account = budget.openAccount(ownerOf(caller), onEvicted);
     this.#byCaller.set(caller, account);
     account.charge("connections", CALLER_BYTES);
     return account;

@@ -49,7 +49,7 @@ export interface EtcdListenerOptions {
   /** The timeout for the TLS handshake. It applies again to the wait for the client's first bytes. */
   readonly greetingTimeoutMs: number;
   /** The ALPN names, in order of preference. */
-  readonly protocols: () => readonly string[];
+  readonly alpnProtocols: () => readonly string[];
   /**
    * Called for each new client. If the client is not admitted, `refusal` is the error with which to
    * answer all its requests.
@@ -128,10 +128,10 @@ export class EtcdListener implements Listener {
   }
 
   #createServer(): StreamServer {
-    const { security, protocols } = this.#options;
+    const { security, alpnProtocols } = this.#options;
     const { listenerSecurity } = security();
     const chooseProtocol = (offered: readonly string[]): string | undefined =>
-      protocols().find((name) => offered.includes(name));
+      alpnProtocols().find((name) => offered.includes(name));
     return systemStack.createServer(
       {
         // No hard limit here: when the port is full, unauthenticated sockets are closed to admit
@@ -162,7 +162,7 @@ export class EtcdListener implements Listener {
 
   #countTowardsConnectionLimit(client: ClientSocket): void {
     const portClient = {
-      owner: () => client.owner(),
+      ownerKind: () => client.owner(),
       disconnect: () => {
         const message = "the port is full, and this user holds the most connections";
         this.#reportRejection(new ConnectionError("overflow", client.remoteAddress, { message }));

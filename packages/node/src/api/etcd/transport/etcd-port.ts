@@ -116,7 +116,7 @@ export class EtcdPort {
       security: () => this.#security,
       // HTTP/2 is refused until the node is serving. Prefer HTTP/1.1 until then, so that a health
       // probe that supports both protocols gets an answer.
-      protocols: () => (this.#serving === null ? ["http/1.1", "h2"] : ["h2", "http/1.1"]),
+      alpnProtocols: () => (this.#serving === null ? ["http/1.1", "h2"] : ["h2", "http/1.1"]),
       onClient: (...client) => this.#accept(...client),
     });
   }
@@ -128,8 +128,8 @@ export class EtcdPort {
     const hasLeader = (): boolean => driver.view().leaderId !== null;
     const { progress } = parts.service;
     const calls = new OpenCalls({ clock, electionTimeoutMs, hasLeader });
-    calls.setStuck(progress.isStuck);
-    progress.addListener(() => calls.setStuck(progress.isStuck));
+    calls.setMemberStuck(progress.isStuck);
+    progress.addListener(() => calls.setMemberStuck(progress.isStuck));
     const backend = new Backend(parts);
     const { callers } = backend;
     const context = { openCalls: calls, gate: new CallGate(parts, callers), clock, log, meter };
@@ -138,7 +138,7 @@ export class EtcdPort {
     for (const connection of this.#connections) connection.disconnect();
     this.#security = security;
     this.#serving = { calls, callers, router: new CallRouter(createHandlers(backend), context) };
-    parts.service.access.addListener(() => {
+    parts.service.access.addRevocationListener(() => {
       for (const connection of this.#connections) connection.updateOwner();
     });
   }

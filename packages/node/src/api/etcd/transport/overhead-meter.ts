@@ -68,7 +68,7 @@ export class OverheadMeter {
 }
 
 interface PolledConnection {
-  readonly overhead: OverheadMeter;
+  readonly overheadMeter: OverheadMeter;
   /** Connections of the same user share a limit. */
   readonly userName: string;
   disconnect(): void;
@@ -112,12 +112,12 @@ export class OverheadPoller {
     const nowMs = this.#clock.nowMs();
     let totalRecentBytes = 0;
     for (const connection of this.#connections) {
-      if (connection.overhead.measureExcessBytes(nowMs) > maxBytes) connection.disconnect();
-      else totalRecentBytes += connection.overhead.recentBytes;
+      if (connection.overheadMeter.measureExcessBytes(nowMs) > maxBytes) connection.disconnect();
+      else totalRecentBytes += connection.overheadMeter.recentBytes;
     }
     if (totalRecentBytes <= sharedMaxBytes) return;
     const quietestFirst = [...this.#connections].toSorted(
-      (one, other) => one.overhead.recentBytes - other.overhead.recentBytes,
+      (one, other) => one.overheadMeter.recentBytes - other.overheadMeter.recentBytes,
     );
     for (const userConnections of Map.groupBy(quietestFirst, ({ userName }) => userName).values()) {
       // Leave the user's busiest connection out of the sum. A single connection can have a
@@ -125,14 +125,14 @@ export class OverheadPoller {
       // refused.
       const bytesExceptBusiest = userConnections
         .slice(0, -1)
-        .reduce((sum, { overhead }) => sum + overhead.recentBytes, 0);
+        .reduce((sum, { overheadMeter }) => sum + overheadMeter.recentBytes, 0);
       if (bytesExceptBusiest <= sharedMaxBytes) continue;
       // Keep the quietest connections, up to an eighth of the limit in total, and disconnect the
       // rest. If the total were left just below the limit, it could exceed the limit again at every
       // poll.
       let keptBytes = 0;
       for (const connection of userConnections) {
-        keptBytes += connection.overhead.recentBytes;
+        keptBytes += connection.overheadMeter.recentBytes;
         if (keptBytes > sharedMaxBytes / 8) connection.disconnect();
       }
     }

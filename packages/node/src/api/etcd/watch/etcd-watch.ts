@@ -165,7 +165,7 @@ export class EtcdWatch {
   }
 
   /** From now on, {@link pull} returns `refusal` instead of events. */
-  revoke(refusal: Refusal): void {
+  revokePermission(refusal: Refusal): void {
     this.#permissionRefusal ??= refusal;
   }
 

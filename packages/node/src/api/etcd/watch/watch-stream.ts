@@ -105,7 +105,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
       this.#sendIdleProgress(),
     );
     responses.onDrain(this.#scheduleStep);
-    service.access.addListener(this.#recheckPermissions);
+    service.access.addRevocationListener(this.#recheckPermissions);
   }
 
   onRequest(request: WatchRequest, memory?: RequestMemoryCharge): void {
@@ -166,7 +166,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { createRequest, cancelRequest, progressRequest } = request;
     if (createRequest !== null && this.#awaitsPermissionCheck(createRequest)) return;
     this.#requests.shift()?.memory?.release();
-    this.#permissionCheck.reset();
+    this.#permissionCheck.resetCatchUp();
     if (createRequest !== null) this.#create(createRequest);
     else if (cancelRequest !== null) this.#cancel(cancelRequest.watchId, {});
     else if (progressRequest !== null) this.#minProgressRevision ??= backend.revision;
@@ -337,12 +337,12 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   /** Ends the watches whose user has lost read permission. Undelivered events are not sent. */
   readonly #recheckPermissions = (): void => {
     for (const watch of this.#watches.all()) {
-      const refusal = watch.source.recheck();
+      const refusal = watch.source.recheckPermission();
       if (refusal === null) continue;
       // Do not send the cancellation now: another watch may be partway through a fragmented
       // response, which must not be interrupted. It is sent when this watch is next served.
-      watch.revoke(refusal);
-      this.#watches.ready(watch.source);
+      watch.revokePermission(refusal);
+      this.#watches.onWatcherReady(watch.source);
     }
   };
 

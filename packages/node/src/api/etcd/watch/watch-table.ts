@@ -129,7 +129,7 @@ export class WatchTable implements WatchSink {
     return true;
   }
 
-  ready({ request }: Pick<Watcher, "request">): void {
+  onWatcherReady({ request }: Pick<Watcher, "request">): void {
     this.#readyRequestIds.add(request.requestId);
     this.#options.onReady();
   }
@@ -154,7 +154,7 @@ export class WatchTable implements WatchSink {
     let areCurrent = true;
     for (const watch of this.#watches.values()) {
       const syncState = watch.syncState();
-      if (syncState === "behind") this.ready(watch.source);
+      if (syncState === "behind") this.onWatcherReady(watch.source);
       if (syncState !== "current") areCurrent = false;
     }
     return areCurrent;

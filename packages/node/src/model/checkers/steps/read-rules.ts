@@ -14,7 +14,7 @@ interface LeaderRead {
   /** The commit index at the time of the request. The read index must not be lower. */
   readonly minReadIndex: LogIndex;
   /** The leadership period in which the read began. Each change of leader or term starts a new one. */
-  readonly period: number;
+  readonly leadershipPeriod: number;
   isConfirmed: boolean;
 }
 
@@ -75,13 +75,13 @@ export class ReadRules {
    * Call after the Raft core has handled one input. Marks the reads that a quorum has now
    * confirmed.
    */
-  stepped({ input, before, after }: Step): void {
+  markConfirmedReads({ input, before, after }: Step): void {
     if (after.role !== "leader" || before.currentTerm !== after.currentTerm) return;
     if (input.kind === "message" && input.message.type === "AppendEntriesReply") {
       this.#recordAck(input.from, input.message, before);
     }
     for (const read of this.#leaderReads) {
-      if (read.isConfirmed || read.period !== this.#leadershipPeriod) continue;
+      if (read.isConfirmed || read.leadershipPeriod !== this.#leadershipPeriod) continue;
       // Stop at the first read that lacks a quorum. Later reads need the same round or a newer one,
       // so they lack it too.
       const isAckedByQuorum = hasQuorum(
@@ -104,9 +104,9 @@ export class ReadRules {
       const { requestId, readIndex } = message;
       if (readIndex !== null) this.#checkServed(to, requestId, readIndex);
     }
-    if (this.#leaderReads[0]?.period !== this.#leadershipPeriod) {
+    if (this.#leaderReads[0]?.leadershipPeriod !== this.#leadershipPeriod) {
       this.#leaderReads = this.#leaderReads.filter(
-        ({ period }) => period === this.#leadershipPeriod,
+        ({ leadershipPeriod }) => leadershipPeriod === this.#leadershipPeriod,
       );
     }
     const [oldest] = this.#pendingReads;
@@ -123,7 +123,7 @@ export class ReadRules {
     const requirements = {
       requiredRound: round + 1,
       minReadIndex: commitIndex,
-      period: this.#leadershipPeriod,
+      leadershipPeriod: this.#leadershipPeriod,
     };
     this.#leaderReads.push({ from, id, ...requirements, isConfirmed: false });
   }

@@ -88,7 +88,7 @@ export class ExpectedChunks {
    * Checks the chunks that the Raft core's output asks to store: each must have been passed to
    * {@link expect}.
    */
-  outputTaken({ snapshotChunks }: Output): void {
+  checkOutput({ snapshotChunks }: Output): void {
     for (const { message } of snapshotChunks) {
       requireRule(
         this.#chunksToStore.includes(message),

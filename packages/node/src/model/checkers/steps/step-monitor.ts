@@ -331,7 +331,7 @@ export class StepMonitor {
 
   #checkOutput(output: Output): void {
     this.#expectedReplies.outputTaken(output);
-    this.#expectedChunks.outputTaken(output);
+    this.#expectedChunks.checkOutput(output);
     this.#readRules.outputTaken(output);
     this.#retirementRules.outputTaken(output);
   }
@@ -339,7 +339,7 @@ export class StepMonitor {
   #check(step: Step): void {
     const { input } = step;
     this.#retirementRules.stepped(step);
-    this.#readRules.stepped(step);
+    this.#readRules.markConfirmedReads(step);
     this.#transferRules.stepped(step);
     checkElected(step, this.world);
     if (input.kind === "message") this.#checkMessage(step, input.from, input.message);

@@ -135,9 +135,9 @@ export function checkElected({ node, before, after }: Step, world: ClusterKnowle
 
 /**
  * Checks that a voter campaigns when its election timer expires, and no earlier. A removed voter
- * still campaigns until it knows that its removal is committed, because the others may need its
- * help to commit or undo the change (Diss. §4.2.2). `uncommittedConfigurations` returns the
- * uncommitted configurations in the node's log.
+ * still campaigns until it knows that its removal is committed. Until then, the other nodes may
+ * need that voter to commit or undo the removal (Diss. §4.2.2). `uncommittedConfigurations` returns
+ * the uncommitted configurations in the node's log.
  */
 export function checkTick(
   { node, before, after }: Step,

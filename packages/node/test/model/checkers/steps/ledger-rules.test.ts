@@ -142,7 +142,7 @@ test("read checker: catches a leader that serves a read before a quorum confirms
   };
   for (const from of [null, "n3"]) {
     const right = asked(from);
-    right.stepped(echo(5));
+    right.markConfirmedReads(echo(5));
     right.outputTaken(answer(from, 7));
     // Replies from before the request, from an earlier term or leadership, or for a round that was
     // never sent.
@@ -154,11 +154,11 @@ test("read checker: catches a leader that serves a read before a quorum confirms
       echo(6),
     ]) {
       const wrong = asked(from);
-      wrong.stepped(step);
+      wrong.markConfirmedReads(step);
       assertViolates("Rules Of A Step", () => wrong.outputTaken(answer(from, 7)));
     }
     const behind = asked(from);
-    behind.stepped(echo(5));
+    behind.markConfirmedReads(echo(5));
     assertViolates("Rules Of A Step", () => behind.outputTaken(answer(from, 6)));
   }
 });
@@ -174,15 +174,15 @@ test("read checker: catches a re-elected leader that confirms a read using messa
     reads.viewChanged(follows, leads);
   };
   const echoed = new ReadRules("n1", new Set());
-  echoed.stepped(echo);
+  echoed.markConfirmedReads(echo);
   changed(echoed);
   echoed.localReadRequested(1, { ...leads, round: 3 });
-  echoed.stepped(stepOf(leads));
+  echoed.markConfirmedReads(stepOf(leads));
   assertViolates("Rules Of A Step", () => echoed.outputTaken(answered));
   const asked = new ReadRules("n1", new Set());
   asked.localReadRequested(1, { ...leads, round: 3 });
   changed(asked);
-  asked.stepped(echo);
+  asked.markConfirmedReads(echo);
   assertViolates("Rules Of A Step", () => asked.outputTaken(answered));
 });
 
@@ -197,7 +197,7 @@ test("read checker: catches a leader that answers a duplicate ReadIndex request 
   reads.followerReadRequested("n3", { ...question, term: 0 }, viewOf({ role: "leader", round: 9 }));
   const leads = stepOf({ role: "leader", round: 6, commitIndex: 7 });
   const input = { kind: "message", from: "n2", message: refusal({ success: true, round: 6 }) };
-  reads.stepped({ ...leads, input } as Step);
+  reads.markConfirmedReads({ ...leads, input } as Step);
   reads.outputTaken(answered);
   reads.outputTaken(answered);
   assertViolates("Rules Of A Step", () => reads.outputTaken(answered));
@@ -272,8 +272,8 @@ test("snapshot checker: catches a follower that wrongly stores a chunk or wrongl
   const pieces = new ExpectedChunks("n1");
   const snapshotChunks = [{ from: "n2", message: SNAPSHOT }];
   pieces.expect(SNAPSHOT);
-  pieces.outputTaken(outputOf({ snapshotChunks }));
-  assertViolates("Rules Of A Step", () => pieces.outputTaken(outputOf({ snapshotChunks })));
+  pieces.checkOutput(outputOf({ snapshotChunks }));
+  assertViolates("Rules Of A Step", () => pieces.checkOutput(outputOf({ snapshotChunks })));
   const before = { lastLogIndex: 9, lastLogTerm: 1 };
   const drops = { firstLogIndex: 6, lastLogIndex: 5 };
   checkSnapshotReceivedStep(stepOf(before, {}, 1), SNAPSHOT);

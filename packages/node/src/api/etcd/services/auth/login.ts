@@ -74,6 +74,6 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
       if (result.code !== "unauthenticated" && password !== "") throw refused;
       throw LOGIN_FAILED;
     }
-    return { header: backend.header(), token: backend.callers.logIn(connection, result) };
+    return { header: backend.header(), token: backend.callers.issueLoginToken(connection, result) };
   };
 }

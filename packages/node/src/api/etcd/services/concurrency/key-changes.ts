@@ -41,11 +41,11 @@ export class KeyChanges {
         ...filters,
         ...startPosition,
       } as const;
-      const watch = parts.service.watch(request, sender.context, { ready: this.#notify });
+      const watch = parts.service.watch(request, sender.context, { onWatcherReady: this.#notify });
       if ("code" in watch) this.#refusal ??= watch;
       else this.#watches.push(watch);
     }
-    parts.service.access.addListener(this.#recheckPermissions);
+    parts.service.access.addRevocationListener(this.#recheckPermissions);
     this.#stopListening = call.onEnd(this.#notify);
   }
 
@@ -96,7 +96,7 @@ export class KeyChanges {
   };
 
   readonly #recheckPermissions = (): void => {
-    for (const watch of this.#watches) this.#refusal ??= watch.recheck();
+    for (const watch of this.#watches) this.#refusal ??= watch.recheckPermission();
     if (this.#refusal !== null) this.#notify();
   };
 }

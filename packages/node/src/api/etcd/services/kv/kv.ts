@@ -127,7 +127,7 @@ export async function deleteRange(
 /**
  * A delete that returns the deleted records. If the records are too large for a write's reply, the
  * delete is repeated without `prevKv`. The records are then read at the revision before the delete,
- * which `heldView` keeps readable.
+ * which `viewBeforeDelete` keeps readable.
  */
 async function deleteWithPrevKvs(
   backend: Backend,
@@ -149,14 +149,14 @@ async function deleteWithPrevKvs(
     session: null,
     transaction: singleOperationTxn(operation),
   });
-  return await withHeldView(backend, async (heldView) => {
+  return await withHeldView(backend, async (viewBeforeDelete) => {
     const response = await deleteRange(backend, { ...request, prevKv: false }, call);
     if (response.deleted === 0) return response;
     const revision = response.header?.revision ?? 0;
     try {
       const context = { sender, call, isSerializable: true };
-      return await withSendGracePeriod(backend, heldView, () =>
-        reads.readDeletedRecords(operation, { revision, heldView }, context),
+      return await withSendGracePeriod(backend, viewBeforeDelete, () =>
+        reads.readDeletedRecords(operation, { revision, viewBeforeDelete }, context),
       );
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
@@ -183,7 +183,7 @@ async function txn(
     if (onlyReads(transaction)) {
       const sender = backend.senderOf(call);
       const context = { sender, call, isSerializable: isSerializable(request) };
-      const response = await reads.txn(transaction, context);
+      const response = await reads.readOnlyTxn(transaction, context);
       if (response !== null) return response;
     }
     return await sendTxnWithReadFallback(backend, reads, transaction, call);
@@ -216,7 +216,7 @@ async function sendTxnWithReadFallback(
       // errors. Only a valid transaction is tried as a read.
       if (checkTransaction(transaction, backend.parts.service.maxTxnOps) !== null) throw error;
       const context = { sender: backend.senderOf(call), call, isSerializable: false };
-      const response = await reads.txn(transaction, context);
+      const response = await reads.readOnlyTxn(transaction, context);
       if (response !== null) return response;
       // The read gave no response, because the compares now choose a branch that writes. If the
       // store has not changed, the refused attempt took this same branch and would fail again, so

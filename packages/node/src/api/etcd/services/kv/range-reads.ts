@@ -83,7 +83,7 @@ export class RangeReads {
    * compares and ranges all see the same state of the store. Returns null if the transaction must
    * go through the log after all, because it takes a branch that writes, or reads nothing.
    */
-  async txn(
+  async readOnlyTxn(
     transaction: Transaction,
     context: ReadContext,
   ): Promise<etcd.Init<etcd.TxnResponse> | null> {

@@ -51,7 +51,7 @@ export interface Deletion {
    * reply. Until the view is closed, those records count against the store's quota. They are not
    * charged to the reply memory budget, which they could far exceed.
    */
-  readonly heldView: RangeView;
+  readonly viewBeforeDelete: RangeView;
 }
 
 export interface ReplyOptions {
@@ -172,7 +172,7 @@ export class RangeReply {
           const view = this.#authorizeAndOpenView();
           const planning = this.#plan(view);
           resolve({ view, planning, firstStep: planning.next() });
-          connection.noteRead(BYTES_PER_SCANNED_KEY * view.effort.total);
+          connection.noteStoreBytesRead(BYTES_PER_SCANNED_KEY * view.effort.total);
         } catch (error) {
           reject(error as Error);
         }
@@ -204,7 +204,7 @@ export class RangeReply {
     const selections = "compare" in read ? [] : [read];
     const branch = "compare" in read ? yield* chooseBranch(view, read, selections) : null;
     if (kind === "txn" && branch === null) return { kind: "whole", response: null };
-    const refusal = view.add(selections, deletion?.heldView);
+    const refusal = view.add(selections, deletion?.viewBeforeDelete);
     if (refusal !== null) {
       return { kind: "refused", error: new RefusedError(backend.parts.service.refuse(1, refusal)) };
     }
@@ -219,7 +219,7 @@ export class RangeReply {
     const outline = { header, branch, ranges, isDelete: deletion !== undefined };
     const estimatedBytes = estimateReplyBytes(view);
     if (kind === "records" || canSendInOnePiece(call, estimatedBytes)) {
-      call.connection.noteRead(Math.min(estimatedBytes, SMALL_REPLY_MAX_BYTES));
+      call.connection.noteStoreBytesRead(Math.min(estimatedBytes, SMALL_REPLY_MAX_BYTES));
       return {
         kind: "whole",
         response: buildResponse(outline, (rangeIndex) => readRecords(view, rangeIndex)),

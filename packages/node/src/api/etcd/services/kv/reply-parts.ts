@@ -84,7 +84,7 @@ export function* messageParts(
       : jsonFramings(outline, recordBytesPerRange);
   yield* framings.map((framing, rangeIndex) => ({
     framing,
-    versions: view.ranges[rangeIndex]?.versions ?? NO_VERSIONS,
+    versionIds: view.ranges[rangeIndex]?.versions ?? NO_VERSIONS,
     keysOnly: view.ranges[rangeIndex]?.selection.keysOnly === true,
     startsMessage: rangeIndex === 0,
   }));
@@ -113,12 +113,12 @@ export function* streamParts(view: RangeView, outline: ReplyOutline): Generator<
     ]);
     yield {
       framing,
-      versions: versions.subarray(start, end),
+      versionIds: versions.subarray(start, end),
       keysOnly,
       startsMessage: true,
     };
     if (!isLast) continue;
-    yield { framing: tail, versions: NO_VERSIONS, keysOnly, startsMessage: false };
+    yield { framing: tail, versionIds: NO_VERSIONS, keysOnly, startsMessage: false };
     return;
   }
 }

@@ -20,7 +20,7 @@ export interface ReplyPart {
   /** The encoded bytes that precede the records. */
   readonly framing: Uint8Array;
   /** The store's id for each record. A record is one version of a key. */
-  readonly versions: Uint32Array;
+  readonly versionIds: Uint32Array;
   readonly keysOnly: boolean;
   /** Whether the part starts a message, and therefore a new slice. */
   readonly startsMessage: boolean;
@@ -41,7 +41,7 @@ export function* fillSlices(
   const { records } = view;
   const flushThreshold = slice.length - SLICE_MIN_BYTES;
   let filledBytes = 0;
-  for (const { framing, versions, keysOnly, startsMessage } of parts) {
+  for (const { framing, versionIds, keysOnly, startsMessage } of parts) {
     for (let copiedBytes = 0; copiedBytes < framing.length;) {
       if (filledBytes > flushThreshold || (filledBytes > 0 && copiedBytes === 0 && startsMessage)) {
         yield filledBytes;
@@ -53,7 +53,7 @@ export function* fillSlices(
       copiedBytes += piece.length;
     }
     let isFirst = true;
-    for (const version of versions) {
+    for (const version of versionIds) {
       if (filledBytes > flushThreshold || (filledBytes > 0 && view.effort.add(0))) {
         yield filledBytes;
         filledBytes = 0;

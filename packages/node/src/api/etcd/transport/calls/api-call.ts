@@ -164,7 +164,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   get isWritable(): boolean {
     const maxBytes = this.connection.isCongested ? 1 : STREAM_UNSENT_MAX_BYTES;
     if (this.isEnded || this.#unsentBytes >= maxBytes) return false;
-    return this.#memoryCost.essential === "yes" || this.connection.hasCapacityFor(this);
+    return this.#memoryCost.mayUseReserve === "yes" || this.connection.hasCapacityFor(this);
   }
 
   start(): void {
@@ -180,7 +180,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   onAdmitted(account: Account): void {
     if (this.isEnded) return;
-    const { use, essential } = this.#memoryCost;
+    const { use, mayUseReserve } = this.#memoryCost;
     this.account = account;
     this.#isAdmitted = true;
     // Some memory is reserved for essential calls, such as lease renewals. Thousands of open
@@ -189,7 +189,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     // limit.
     const isOverShare =
       use === "connections" && account.usage[use] > account.maxReservationBytes / 4;
-    const isEssential = essential !== "no" && !isOverShare;
+    const isEssential = mayUseReserve !== "no" && !isOverShare;
     const shortfall = this.#memory.trySet(account, use, this.#overheadBytes(), isEssential);
     if (shortfall !== null) this.end(new ShortfallError(shortfall));
     else if (this.isBidirectional) void this.#openStreams();
@@ -251,7 +251,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
    * response.
    */
   cancel(): void {
-    if (!this.connection.remove(this)) return;
+    if (!this.connection.removeCall(this)) return;
     if (!this.isEnded) this.#onEnded(CANCELED);
     this.#adjustUnsentBytes(-this.#unsentBytes);
     this.#notifySliceSent();
@@ -343,7 +343,10 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (bytes === 0) return;
     this.#unsentBytes += bytes;
     this.account.charge("replies", bytes);
-    this.connection.noteUnsent(bytes, this.#route.method.kind === "unary" ? "reply" : "stream");
+    this.connection.adjustUnsentBytes(
+      bytes,
+      this.#route.method.kind === "unary" ? "reply" : "stream",
+    );
   }
 
   #onEnded(error: EtcdError | undefined): void {

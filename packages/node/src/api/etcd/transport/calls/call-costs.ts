@@ -38,12 +38,12 @@ export interface CallCost {
    * Whether the call may use the memory reserved for lease renewals and deletes. `maybe` if that
    * depends on the request.
    */
-  readonly essential: "yes" | "maybe" | "no";
+  readonly mayUseReserve: "yes" | "maybe" | "no";
 }
 
-const ORDINARY_CALL_COST: CallCost = { use: "requests", bytes: CALL_BYTES, essential: "no" };
-const ESSENTIAL_CALL_COST: CallCost = { ...ORDINARY_CALL_COST, essential: "yes" };
-const WAITING_CALL_COST: CallCost = { use: "waiters", bytes: 16 * 1024, essential: "no" };
+const ORDINARY_CALL_COST: CallCost = { use: "requests", bytes: CALL_BYTES, mayUseReserve: "no" };
+const ESSENTIAL_CALL_COST: CallCost = { ...ORDINARY_CALL_COST, mayUseReserve: "yes" };
+const WAITING_CALL_COST: CallCost = { use: "waiters", bytes: 16 * 1024, mayUseReserve: "no" };
 
 const COST_BY_METHOD: { readonly [Name in MethodName]?: CallCost } = {
   DeleteRange: ESSENTIAL_CALL_COST,
@@ -52,9 +52,9 @@ const COST_BY_METHOD: { readonly [Name in MethodName]?: CallCost } = {
   Unlock: ESSENTIAL_CALL_COST,
   Resign: ESSENTIAL_CALL_COST,
   // Kubernetes deletes with transactions.
-  Txn: { ...ORDINARY_CALL_COST, essential: "maybe" },
-  LeaseKeepAlive: { use: "connections", bytes: 6 * 1024, essential: "yes" },
-  Watch: { use: "watches", bytes: 8 * 1024, essential: "no" },
+  Txn: { ...ORDINARY_CALL_COST, mayUseReserve: "maybe" },
+  LeaseKeepAlive: { use: "connections", bytes: 6 * 1024, mayUseReserve: "yes" },
+  Watch: { use: "watches", bytes: 8 * 1024, mayUseReserve: "no" },
   Lock: WAITING_CALL_COST,
   Campaign: WAITING_CALL_COST,
   Observe: WAITING_CALL_COST,
@@ -85,7 +85,7 @@ export function costOf(name: MethodName): CallCost {
  */
 export function isEssential(name: MethodName, message: Buffer): boolean {
   if (name === "Watch") return METHODS.Watch.request.decode(message).createRequest === null;
-  if (name !== "Txn") return costOf(name).essential === "yes";
+  if (name !== "Txn") return costOf(name).mayUseReserve === "yes";
   const steps = flattenSteps(METHODS.Txn.request.decode(message));
   return (
     steps.some((step) => step.requestDeleteRange !== null) &&

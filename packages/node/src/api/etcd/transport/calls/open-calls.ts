@@ -88,7 +88,7 @@ export class OpenCalls {
    * A member is stuck while its store is not keeping up with the cluster. During that time, calls
    * that wait for the store to change are ended, and new ones are refused.
    */
-  setStuck(isStuck: boolean): void {
+  setMemberStuck(isStuck: boolean): void {
     this.#isStuck = isStuck;
     for (const call of this.#calls) {
       const refusal = this.#stuckRefusal(call);

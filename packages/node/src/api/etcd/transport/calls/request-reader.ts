@@ -167,7 +167,7 @@ export class RequestReader implements Job {
     const { connection, account, name } = this.#receiver;
     const framing = this.#framing;
     framing.isAnonymous = account.owner.kind === "stranger" || name === "Authenticate";
-    const expectedBytes = framing.expectedBytes();
+    const expectedBytes = framing.nextMessageMaxBytes();
     if (expectedBytes > SMALL_REQUEST_BYTES && heldResources.bytes === 0) {
       heldResources.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
       // The memory needed depends on the number of fields, which is unknown until the message is
@@ -273,7 +273,7 @@ export class RequestReader implements Job {
     // may keep their memory for a long time, and would then block the user's other requests.
     const isUpload = requestMemoryUse === "pending";
     let latestProgress = uploadProgress.get(account.user);
-    const keepsWaiting = (): boolean => {
+    const shouldKeepWaiting = (): boolean => {
       const previousProgress = latestProgress;
       latestProgress = uploadProgress.get(account.user);
       return (
@@ -312,7 +312,7 @@ export class RequestReader implements Job {
       bytes,
       isEssential: mayUseEmergencyMemory,
       isUpload,
-      keepsWaiting,
+      shouldKeepWaiting,
     };
     const reservation = account.reserveFor(memoryRequest, settleAndResume);
     this.#pendingReservation = reservation;
@@ -330,7 +330,7 @@ export class RequestReader implements Job {
 
   /** Applies backpressure, and charges what is buffered. */
   #applyBackpressure(): void {
-    const bytes = this.#framing.retain() + (this.#encodedRequest?.length ?? 0);
+    const bytes = this.#framing.copyBorrowedBytes() + (this.#encodedRequest?.length ?? 0);
     const uncoveredBytes = Math.max(0, bytes - (this.#heldResources?.bytes ?? 0));
     this.#bufferedInputCharge.set(this.#receiver.account, "requests", uncoveredBytes);
     if (uncoveredBytes > 0) this.#receiver.connection.limits?.noteBuffered(this.#receiver.account);

@@ -95,7 +95,7 @@ export class AuthorityFilter {
     const forwarded = bytes.subarray(0, offset);
     this.#passThroughBytes = offset - forwarded.length;
     queue.skip(forwarded.length + receivedBytes - bytes.length);
-    queue.retain();
+    queue.copyBorrowedBytes();
     return forwarded;
   }
 
@@ -129,9 +129,9 @@ function mayBeFromGoClient(settings: Buffer): boolean {
 }
 
 /**
- * Overwrites `:authority` in a header block. Returns whether the old value began with `#`, which
- * identifies etcd's Go client 3.5.0. The header is found only if it is encoded as Go encodes it: it
- * is among the first fields, and its name is an index into HPACK's static table.
+ * Overwrites the `:authority` header in a header block. Returns whether the old value began with
+ * `#`, which identifies etcd's Go client 3.5.0. Only Go's encoding is recognized: the header must
+ * be among the first fields, and its name must be an index into HPACK's static table.
  */
 function replaceAuthority(block: Buffer): boolean {
   let offset = 0;

@@ -52,7 +52,7 @@ export class ByteQueue {
    * Call it before leaving bytes queued until a later event. Returns the size of the queue's
    * buffer.
    */
-  retain(): number {
+  copyBorrowedBytes(): number {
     if (this.#isBorrowed) this.#reallocate(this.length);
     return this.buffer.length;
   }

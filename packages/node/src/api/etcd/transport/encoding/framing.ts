@@ -8,15 +8,18 @@ export interface Framing {
    * {@link ANONYMOUS_MESSAGE_MAX_BYTES}.
    */
   isAnonymous: boolean;
-  /** Adds input. The framing may refer to `chunk` without copying it until {@link retain} is called. */
+  /**
+   * Adds input. The framing may refer to `chunk` without copying it until {@link copyBorrowedBytes}
+   * is called.
+   */
   push(chunk: Buffer): void;
   /**
    * Copies any input that still refers to a pushed chunk. Returns the bytes of memory that the
    * framing holds.
    */
-  retain(): number;
+  copyBorrowedBytes(): number;
   /** An upper bound on the memory that the next message will need, based on the input so far. */
-  expectedBytes(): number;
+  nextMessageMaxBytes(): number;
   /** The next message in protobuf, in a buffer of its own, or null if it is incomplete. */
   next(): Buffer | Promise<Buffer> | null;
   /**

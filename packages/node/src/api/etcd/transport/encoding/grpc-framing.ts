@@ -47,11 +47,11 @@ export class GrpcFraming implements Framing {
    * Copies the unread input, so that it no longer points into a chunk passed to {@link push}.
    * Returns the number of bytes that this object now holds.
    */
-  retain(): number {
-    return this.#queue.retain() + (this.#body?.length ?? 0);
+  copyBorrowedBytes(): number {
+    return this.#queue.copyBorrowedBytes() + (this.#body?.length ?? 0);
   }
 
-  expectedBytes(): number {
+  nextMessageMaxBytes(): number {
     if (this.#messageLength < 0 && this.#queue.length >= GRPC_PREFIX_BYTES) this.#readPrefix();
     if (!this.#isCompressed) return this.#messageLength;
     return Math.min(this.#messageLength * GZIP_RATIO_MAX, this.#maxBytes());

@@ -56,14 +56,14 @@ export class JsonFraming implements Framing {
    * Copies the unread input out of the chunks that were passed to `push`, so that no reference to
    * them is kept. Returns the bytes of memory held.
    */
-  retain(): number {
-    return this.#queue.retain();
+  copyBorrowedBytes(): number {
+    return this.#queue.copyBorrowedBytes();
   }
 
-  expectedBytes(): number {
+  nextMessageMaxBytes(): number {
     const scan = this.#scanNextObject();
     if (scan === null) return 0;
-    if (scan.isComplete || scan.length <= SMALL_REQUEST_BYTES) return scan.length;
+    if (scan.isComplete || scan.scannedBytes <= SMALL_REQUEST_BYTES) return scan.scannedBytes;
     return Math.min(this.#declaredBytes, this.#maxBytes());
   }
 
@@ -71,7 +71,7 @@ export class JsonFraming implements Framing {
     const scan = this.#scanNextObject();
     if (scan?.isComplete !== true) return null;
     const text = scan.toText(this.#unreadBytes());
-    this.#queue.skip(scan.length);
+    this.#queue.skip(scan.scannedBytes);
     this.#scan = null;
     this.#awaitsRequest = false;
     const frame = this.#requestType.frame(fromJson(this.#requestType, text) as never);

@@ -36,7 +36,7 @@ export class JsonScan {
    * The number of bytes scanned. If the input so far ends in a backslash, this also counts the
    * escaped byte, which has not arrived yet.
    */
-  length = 0;
+  scannedBytes = 0;
   isComplete = false;
   #depth = 0;
   /** Members of objects, and items of arrays. */
@@ -69,7 +69,7 @@ export class JsonScan {
    */
   advance(bytes: Buffer): void {
     if (bytes[0] !== OPEN_BRACE) throw invalidArgumentError("the body must be a JSON object");
-    while (this.length < bytes.length && !this.isComplete) {
+    while (this.scannedBytes < bytes.length && !this.isComplete) {
       if (this.#isInString) this.#skipString(bytes);
       else this.#scanByte(bytes);
     }
@@ -82,7 +82,7 @@ export class JsonScan {
   toText(bytes: Buffer): string {
     const pieces: string[] = [];
     let start = 0;
-    for (const end of [...this.#quotePositions, this.length]) {
+    for (const end of [...this.#quotePositions, this.scannedBytes]) {
       pieces.push(bytes.toString("utf8", start, end));
       start = end;
     }
@@ -90,18 +90,18 @@ export class JsonScan {
   }
 
   #skipString(bytes: Buffer): void {
-    let at = this.length;
+    let at = this.scannedBytes;
     while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1;
     this.#isInString = at >= bytes.length;
-    this.length = this.#isInString ? at : at + 1;
+    this.scannedBytes = this.#isInString ? at : at + 1;
   }
 
   #scanByte(bytes: Buffer): void {
-    const byte = bytes[this.length++] ?? 0;
+    const byte = bytes[this.scannedBytes++] ?? 0;
     if (IS_NUMBER_BYTE[byte] === 1) {
       this.#currentNumberLength += 1;
     } else {
-      const at = this.length - 1;
+      const at = this.scannedBytes - 1;
       if (this.#currentNumberLength >= LONG_NUMBER_MIN_BYTES) {
         this.#noteLongNumber(bytes, at - this.#currentNumberLength, at);
       }
@@ -130,7 +130,7 @@ export class JsonScan {
   #countValue(byte: number): void {
     if (++this.#valueCount > this.#valuesMax) throw this.#tooManyValues();
     if (this.#valueCount > PROPERTY_NAME_LIMIT.afterValues) {
-      this.#nameStart = this.length - (byte === COMMA ? 0 : 1);
+      this.#nameStart = this.scannedBytes - (byte === COMMA ? 0 : 1);
     }
   }
 
@@ -141,7 +141,7 @@ export class JsonScan {
   }
 
   #countPropertyName(bytes: Buffer): void {
-    const name = bytes.toString("latin1", this.#nameStart, this.length - 1).trim();
+    const name = bytes.toString("latin1", this.#nameStart, this.scannedBytes - 1).trim();
     this.#nameStart = 0;
     if ((this.#names ??= new Set()).add(name).size > PROPERTY_NAME_LIMIT.max) throw TOO_MANY_NAMES;
   }
