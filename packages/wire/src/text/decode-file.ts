@@ -77,6 +77,7 @@ class ChunkDecoder {
   #prefix: Uint8Array | null = new Uint8Array(0);
   #decoder: TextDecoder = new TextDecoder();
   #lineNumber = 1;
+  #endsInCarriageReturn = false;
 
   decode(bytes: Uint8Array): string {
     if (this.#prefix === null) return this.#decode(bytes, true);
@@ -105,19 +106,22 @@ class ChunkDecoder {
   #decode(bytes: Uint8Array, stream: boolean): string {
     try {
       const text = this.#decoder.decode(bytes, { stream });
-      this.#lineNumber += countLineEnds(text);
+      this.#lineNumber += this.#countLineEnds(text);
+      if (text !== "") this.#endsInCarriageReturn = text.endsWith("\r");
       return text;
     } catch (cause) {
       if (!(cause instanceof TypeError)) throw cause;
       const [validText = ""] = new TextDecoder(this.#decoder.encoding)
         .decode(bytes)
         .split("\ufffd", 1);
-      const line = this.#lineNumber + countLineEnds(validText);
+      const line = this.#lineNumber + this.#countLineEnds(validText);
       throw new EncodingError(`line ${line} is not UTF-8 text: save the file as UTF-8`, { cause });
     }
   }
-}
 
-function countLineEnds(text: string): number {
-  return text.split(LINE_END).length - 1;
+  #countLineEnds(text: string): number {
+    // A CR LF that is split across chunks was already counted at its CR.
+    const isSplit = this.#endsInCarriageReturn && text.startsWith("\n");
+    return text.slice(isSplit ? 1 : 0).split(LINE_END).length - 1;
+  }
 }

@@ -105,7 +105,11 @@ test("decodeLines: splits only at CR and LF, with the same result for any chunki
     assert.deepEqual(await linesOf(Buffer.from("a"), size), ["a"]);
   }
   assert.deepEqual(await linesOf(Buffer.alloc(0), 1), []);
-  for (const bytes of [Buffer.from("a\nb\xfc\n", "latin1"), Buffer.from("a\nb🧀").subarray(0, 5)]) {
+  for (const bytes of [
+    Buffer.from("a\nb\xfc\n", "latin1"),
+    Buffer.from("abc\r\nb\xfc\r\n", "latin1"),
+    Buffer.from("a\nb🧀").subarray(0, 5),
+  ]) {
     for (const size of [1, 2, 100]) {
       await assert.rejects(linesOf(bytes, size), { name: "EncodingError", message: /^line 2 /u });
     }
