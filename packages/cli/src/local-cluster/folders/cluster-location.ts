@@ -241,7 +241,7 @@ export function copyError(
   const folderToMove = location.kind === "copy" ? original : "the copy";
   return new CommandError("localConflict", message, {
     why: [
-      `the copy is in ${folder}: both have the same id, nodes and ports`,
+      `this one is in ${folder}: both have the same id, nodes and ports`,
       "running both would create two clusters whose nodes mistake each other for peers",
     ],
     try: [
