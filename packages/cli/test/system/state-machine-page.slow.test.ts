@@ -208,9 +208,11 @@ test("'quorate up' and 'quorate restart' accept an application that reads the no
   }
   // Older versions of Node.js may not announce a denied write, so there the two exits must differ.
   const report = Number(process.versions.node.split(".")[0]) >= 26 ? "" : "console.error(error)";
-  const guarded = `try { ${lookUp}; ${write} } catch (error) { ${report}; process.exit(1); }`;
-  ledgerWith(quorate, "ledger", `setting: (() => { ${guarded} })()`);
-  await quorate.succeed("restart", "n2");
+  for (const action of [write, 'process.getBuiltinModule("node:child_process").execSync("true")']) {
+    const guarded = `try { ${lookUp}; ${action} } catch (error) { ${report}; process.exit(1); }`;
+    ledgerWith(quorate, "ledger", `setting: (() => { ${guarded} })()`);
+    await quorate.succeed("restart", "n2");
+  }
   ledgerWith(quorate, "ledger", 'setting: null["field " + process.cwd()]');
   assert.match((await quorate.fail(2, "restart", "n2")).stderr, /field[^]*nothing was started/u);
   ledgerWith(quorate, "ledger", `broken: ${write}.missing`);

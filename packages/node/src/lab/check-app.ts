@@ -16,12 +16,14 @@ const SETTLE_MS = 100;
  * running, so this runs in a child process, which sends the result to its parent and exits.
  */
 export async function checkApp(path: string, mode: string): Promise<never> {
-  // The parent may run this process without permission to write files. If the module is denied a
-  // write, any failure that follows may be due to that restriction. So report no fault.
-  subscribe("node:permission-model:fs", () => {
-    process.send?.({ fault: null });
-    process.exit(0);
-  });
+  // The parent may run this process with restricted permissions. Once the module is denied
+  // something, any failure that follows may be due to that restriction. So report no fault.
+  for (const scope of ["fs", "child", "worker", "addon", "net", "wasi", "ffi", "inspector"]) {
+    subscribe(`node:permission-model:${scope}`, () => {
+      process.send?.({ fault: null });
+      process.exit(0);
+    });
+  }
   process.on("uncaughtExceptionMonitor", (error) => {
     const problem = `${path} failed to load: ${String(error)}`;
     process.send?.({ fault: { problem, remedy: "run it with node", details: describe(error) } });
