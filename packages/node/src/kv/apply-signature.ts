@@ -18,8 +18,7 @@ const PARAMETER_WITH_LITERAL_DEFAULT =
  * own purpose, as in `apply(command, dryRun = false)`. Passing the context would silently turn
  * `dryRun` on.
  * This inspects the function's source. It returns false only if the second parameter defaults to a
- * boolean, a number or a string, and the function reads neither `index` nor `timeMs` from that
- * parameter.
+ * boolean, a number or a string, and the function does not visibly use it as the context.
  */
 export function takesContext(apply: object): boolean {
   const tokens = [...Function.prototype.toString.call(apply).matchAll(TOKEN)]
@@ -27,21 +26,21 @@ export function takesContext(apply: object): boolean {
     .filter((token) => !/^\/[/*]/u.test(token));
   const [, secondParameter = ""] = readParameters(tokens);
   const [name = ""] = secondParameter.split("=");
-  return !PARAMETER_WITH_LITERAL_DEFAULT.test(secondParameter) || readsContextField(tokens, name);
+  return !PARAMETER_WITH_LITERAL_DEFAULT.test(secondParameter) || usesAsContext(tokens, name);
 }
 
-/** Whether the source reads `index` or `timeMs` from the parameter `name`, or copies its fields. */
-function readsContextField(tokens: readonly string[], name: string): boolean {
+/** Whether the source treats the parameter `name` as an object like the context. */
+function usesAsContext(tokens: readonly string[], name: string): boolean {
   const escapedName = name.replaceAll("$", "[$]");
-  const parameterPattern = String.raw`(?<![\p{ID_Continue}$]|\. ?)${escapedName}`;
-  const contextFieldPattern = String.raw`\b(?:index|timeMs)\b`;
-  // x || {}, x ?? {}, x ? x : {}
-  const withFallbackPattern = String.raw`${parameterPattern} (?:\| \||\? \?|\? ${parameterPattern} :) \{[^{}]*\}`;
+  const variable = String.raw`(?<![\p{ID_Continue}$]|\. ?)${escapedName}`;
+  const field = String.raw`\b(?:index|timeMs)\b`;
   const patterns = [
-    // x.index, x?.index, x["index"], (x || {}).index
-    String.raw`(?:${parameterPattern}|\( ${withFallbackPattern} \))(?:[ ?]*\. ?| \[ ["'])${contextFieldPattern}`,
+    // x.index, x?.index, x["index"]
+    String.raw`${variable}(?:[ ?]*\. ?| (?:\? \. )?\[ ["'])${field}`,
     // const { index } = x
-    String.raw`\{[^{}]*${contextFieldPattern}[^{}]*\} = (?:${withFallbackPattern}|${parameterPattern} (?!\? [^?]))`,
+    String.raw`\{[^{}]*${field}[^{}]*\} = ${variable} (?!\? [^?]|[=!] =)`,
+    // x || {}, x ?? {}, x ? x : {}, in a function that mentions a field of the context
+    String.raw`^(?=[^]*${field})[^]*${variable} (?:\| \||\? \?|\? ${variable} :) \{`,
     // { ...x }
     String.raw`\. \. \. ${escapedName} (?:,[^()[\]{]*)?\}`,
   ];

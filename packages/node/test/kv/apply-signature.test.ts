@@ -73,6 +73,9 @@ test("application: apply() receives the entry's context in an optional second pa
     "const { index } = x ?? {}",
     "const { index } = x ? x : { index: 0 }",
     "x['index']",
+    "x?.['index']",
+    "const context = x || { index: 0 }",
+    "const { index } = (x || {})",
     "log((x || {}).index)",
     "log({ ...x, kind })",
     "log({ kind, ...x })",
@@ -92,6 +95,9 @@ test("application: apply() receives the entry's context in an optional second pa
     "log([...x, {}])",
     "log({ ...x && { isDraft: true } })",
     "deposit(1, x)",
+    "if (x || box.index < 0) return",
+    "const target = x || { balance: 0 }",
+    "const { index } = x === true ? draft : state",
   ]) {
     assert.deepEqual(countArguments("x = false", body), new Set([1]), body);
   }
